@@ -164,6 +164,9 @@ func (m *moduleSource) command(c *cobra.Command, run any) *commandSource {
 	if s.constructor == nil {
 		m.t.Fatalf("%s: RunE is not a function literal", c.CommandPath())
 	}
+	if s.constructor.Name.Name == "WithAPI" {
+		return s.visitWrapped(c)
+	}
 	for node := range ast.Preorder(s.constructor) {
 		if literal, ok := node.(*ast.FuncLit); ok && m.files.Position(literal.Pos()).Line == line {
 			s.visit(literal)
@@ -171,6 +174,43 @@ func (m *moduleSource) command(c *cobra.Command, run any) *commandSource {
 	}
 	s.visitMethods()
 	return s
+}
+
+var suffixOfShortcut = regexp.MustCompile(` \(\w+ \w+\)$`)
+
+// visitWrapped finds the RunE of a command by its Short, because all commands share the function that WithAPI returns.
+func (s *commandSource) visitWrapped(c *cobra.Command) *commandSource {
+	found, wanted := 0, strconv.Quote(suffixOfShortcut.ReplaceAllString(c.Short, ""))
+	for _, f := range s.cli {
+		for node := range ast.Preorder(f) {
+			short, _ := fieldOf(node, "Short").(*ast.BasicLit)
+			run, isWrapped := fieldOf(node, "RunE").(*ast.CallExpr)
+			if isWrapped && short != nil && short.Value == wanted {
+				found++
+				s.constructor = f
+				s.visit(run)
+			}
+		}
+	}
+	if found != 1 {
+		s.t.Fatalf("%s: %d commands with WithAPI have its Short as a literal; call Connect instead", c.CommandPath(), found)
+	}
+	s.visitMethods()
+	return s
+}
+
+// fieldOf returns the value of a field if node is a composite literal that has it, and otherwise nil.
+func fieldOf(node ast.Node, name string) ast.Expr {
+	literal, ok := node.(*ast.CompositeLit)
+	if !ok {
+		return nil
+	}
+	for _, element := range literal.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok && types.ExprString(pair.Key) == name {
+			return pair.Value
+		}
+	}
+	return nil
 }
 
 // visitMethods follows calls through interfaces, to the types that the reached code names.

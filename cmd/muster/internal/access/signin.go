@@ -46,7 +46,11 @@ func signInCommand(cli *kit.CLI, page, long string, path func(*client.SignIn) st
 		Use: page, Short: "Print a link that signs a browser in to the " + page,
 		Long: long, Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
 			create := api.CreateSignIn
 			if stay {
 				create = api.CreateLongSignIn
@@ -63,7 +67,7 @@ func signInCommand(cli *kit.CLI, page, long string, path func(*client.SignIn) st
 				return err
 			}
 			return printLink(cli, url, link.ExpiresAt)
-		}),
+		},
 	}
 	c.Flags().DurationVar(&ttl, "ttl", 10*time.Minute, "time until the link expires")
 	c.Flags().BoolVar(&stay, "stay", false, "stay signed in for 30 days, also after the browser was closed")

@@ -67,13 +67,17 @@ func appVerbCommand(
 	var w kit.WaitFlags
 	c := &cobra.Command{
 		Use: verb + " APP", Short: short, Args: kit.ExactArgs(1, kit.AppArgument),
-		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
 			o, err := call(api, c.Context(), model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
 			return finishApp(c.Context(), cli, Wait{API: api, App: o, pauses: verb == "pause"}, w)
-		}),
+		},
 	}
 	declareAppWait(c.Flags(), &w)
 	return c

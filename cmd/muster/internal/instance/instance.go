@@ -74,7 +74,11 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: v.use + " INSTANCE", Aliases: v.also, Short: v.short, Args: kit.ExactArgs(1, kit.InstanceArgument),
-		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
 			call := v.call
 			if v.goal == Running {
 				call = withMountWarnings(cli, yes, call)
@@ -84,7 +88,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 				return err
 			}
 			return finishInstance(c.Context(), cli, api, instance, newWait(w, v.goal))
-		}),
+		},
 	}
 	w.Declare(c.Flags())
 	if v.goal == Running {

@@ -81,7 +81,11 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 		Use:   verb + " PROJECT",
 		Short: short,
 		Args:  kit.ExactArgs(1, "the name of a project"),
-		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
 			p, err := call(api, c.Context(), args[0])
 			if err != nil {
 				return err
@@ -97,7 +101,7 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 					printSchedule(w, f)
 				}
 			})
-		}),
+		},
 	}
 }
 

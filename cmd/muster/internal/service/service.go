@@ -62,13 +62,17 @@ func serviceVerbCommand(cli *kit.CLI, v serviceVerb) *cobra.Command {
 	var w kit.WaitFlags
 	c := &cobra.Command{
 		Use: v.use + " SERVICE", Short: v.short, Args: kit.ExactArgs(1, kit.ServiceArgument),
-		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
 			service, err := v.call(api, c.Context(), model.ServiceID(args[0]))
 			if err != nil {
 				return err
 			}
 			return finishService(c.Context(), cli, api, service, newWait(w, v.goal))
-		}),
+		},
 	}
 	w.Declare(c.Flags())
 	return c

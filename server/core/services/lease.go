@@ -142,7 +142,8 @@ func isInFirstInterval(service *model.Service, name string, now time.Time) bool 
 }
 
 // continueLease gives a new lease what an operator has set for the previous one at the same address: its labels, unless
-// the registration has some, and its maintenance. That of a node or a selector may have been ended in between.
+// the registration has some, and its maintenance. It leaves out the maintenance of a node or a selector, because the
+// operator may have ended that while the lease was gone.
 func continueLease(v View, lease *model.Service, input *model.RegisterServiceInput) {
 	previous := state.PreviousLease(v, lease)
 	if lease.RemoveAfter == 0 || previous == nil {

@@ -9,7 +9,7 @@ import (
 
 // A query judges an object with time and symptoms, which can change without any commit. A subscriber would never learn
 // of such a change. So the functions of this file count time and symptoms only while the object has a stored problem:
-// each new severity, and the end of that problem, are commits, from which the next event is derived.
+// the server commits that problem again with each new severity and at its end, and each commit causes an event.
 
 // PlainSeverity judges an object of the present state for a subscriber without `all`. An instance leaves out its
 // services, which would double the events of each ordinary failure.

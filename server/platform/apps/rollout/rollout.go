@@ -272,8 +272,8 @@ func (p *position) isVacant(s *slot) bool {
 	case p.Exclusive && len(s.moving) > 0:
 		return false
 	}
-	// Without surge, a replica takes over the volumes and the room of its predecessor. The surge is that of the target,
-	// so it does not cover the replicas of the current release that a held rollout starts.
+	// Without surge, a replica waits for its predecessor's volumes and room. So does every replica that a held rollout
+	// starts: it runs the current release, which may write to a volume even if the target has none and allows a surge.
 	maySurge := p.Surge > 0 && !p.held()
 	return maySurge || s.ending == 0
 }

@@ -270,7 +270,8 @@ func TestNext_ScalesDownByAtMostHalf(t *testing.T) {
 	})
 }
 
-// The surge is that of the target, which may have dropped the volume that the current release writes to.
+// An update that drops a volume allows a surge. While the update waits, the current release still writes to that volume,
+// so two of its replicas must not overlap.
 func TestNext_AHeldRolloutStartsTheCurrentReleaseOnlyAfterItsPredecessor(t *testing.T) {
 	app := rollout.App{Replicas: 1, Current: 1, Target: 3, Prepared: true, Paused: true, Surge: 1, Baseline: 1}
 	app.Have = []rollout.Replica{{ID: "writer", Number: 1, Release: 2, Ending: true}}

@@ -90,11 +90,18 @@ func (s *Selection) Input() model.ApplyProjectInput {
 	return in
 }
 
-// withoutSettings returns the hosts of a skipped service as far as the server needs them, to keep each one at its present
-// service meanwhile.
+// withoutSettings returns the hosts of a skipped service as far as the server needs them: to keep each one at its
+// present service meanwhile, and to hold the releases that may expect a restriction.
 func withoutSettings(hosts []model.HostInput) (names []model.HostInput) {
 	for _, h := range hosts {
-		names = append(names, model.HostInput{Host: h.Host, Untranslated: h.Untranslated, Waive: h.Waive})
+		names = append(names, model.HostInput{
+			Host:         h.Host,
+			Logins:       h.Logins,
+			AllowFrom:    h.AllowFrom,
+			ForwardAuth:  h.ForwardAuth,
+			Untranslated: h.Untranslated,
+			Waive:        h.Waive,
+		})
 	}
 	return names
 }

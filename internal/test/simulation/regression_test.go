@@ -72,6 +72,13 @@ func TestScripts(t *testing.T) {
 			5666, "+0s portal shop private; +30s portal shop bad-public-proxy; +10s portal shop restart; " +
 				"+10s portal shop only-app",
 		},
+		"the app is deployed alone while the file puts a login proxy before it": {
+			5666, "+0s portal shop private; +30s portal shop public; +30s portal shop only-both-proxy; +0s reboot shop any",
+		},
+		"the app is deployed alone while the file gives its proxy a login": {
+			5666, "+0s portal shop private; +30s portal shop public-proxy; +30s portal shop only-both-proxy; " +
+				"+0s reboot shop any",
+		},
 		"a project begins during a restore that fails": {
 			5666, "+0s up shop good; +20s down shop volumes; +30s restore shop idle; +0s up shop good",
 		},

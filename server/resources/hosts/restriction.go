@@ -284,6 +284,18 @@ func authGapWarning(h *model.Host, authApp string) model.Warning {
 	}
 }
 
+// LacksRestriction reports whether visitors get the pages of an input without any login although it has one, or from
+// all networks although it names some.
+func (r Routes) LacksRestriction(in model.HostInput) bool {
+	name, prefix, err := routing.ParseHost(in.Host)
+	if err != nil || !r.Serves(name+prefix) {
+		return false
+	}
+	h := r.find(name + prefix)
+	hasLogin := len(in.Logins) > 0 || valueOr(in.ForwardAuth, "") != ""
+	return hasLogin && !authenticates(h) || len(in.AllowFrom) > 0 && len(h.AllowFrom) == 0
+}
+
 // Serves reports whether a host gets the requests for NAME[/PATH], and is not withheld.
 func (r Routes) Serves(key string) bool {
 	h := r.find(key)

@@ -635,6 +635,41 @@ func TestUpdate_OfSomeServicesHoldsThoseBehindADomainThatIsToMove(t *testing.T) 
 	}
 }
 
+// The file restricts the domain of web, and api drops its own login. A whole update would restrict the domain first.
+func TestUpdate_OfSomeServicesHoldsThoseBehindADomainThatIsToBeRestricted(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		before, after string // the domains of web
+		isRefused     bool
+	}{
+		{"shop.localhost", "shop.localhost login", true},
+		{"shop.localhost", "Shop.localhost office", true},
+		{"shop.localhost", "shop.localhost sso", true},
+		{"shop.localhost", "shop.localhost, shop.localhost/admin login", true},
+		{"shop.localhost office", "shop.localhost office login", true},
+		{"shop.localhost", "shop.localhost header", false},
+		{"shop.localhost", "shop.localhost, admin.localhost login", false},
+		{"shop.localhost login", "shop.localhost other-login", false},
+		{"shop.localhost login", "shop.localhost sso", false},
+	} {
+		t.Run(c.before+" to "+c.after, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web api:STARTED | "+c.before, "api", "auth"))
+				s.ReopenServer(t, fixture.Setup{})
+				file := []string{"web api:STARTED | " + c.after, "api=open", "auth=auth2"}
+
+				s.Apply(onlyService("auth", composeFile(file...)))
+				if c.isRefused {
+					s.Refuses(onlyService("api", composeFile(file...)), model.Conflict, "is restricted as the file says")
+					s.Apply(composeFile(file...))
+					return
+				}
+				s.Apply(onlyService("api", composeFile(file...)))
+			})
+		})
+	}
+}
+
 func TestUpdate_OfSomeServicesPassesIfADomainIsOnlyAdded(t *testing.T) {
 	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web api:STARTED | shop.localhost", "api"))

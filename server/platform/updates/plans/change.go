@@ -132,6 +132,7 @@ func (c *change) writeProject(v View, w *Writes) error {
 	c.require(w, slices.All(c.members), c.linkMember)
 	w.Require(c.interruptMigrations)
 	c.require(w, slices.All(c.members), c.checkKeptHosts)
+	c.require(w, slices.All(c.members), c.checkSkippedRestrictions)
 	w.Require(reviewRestrictions)
 	w.Require(c.checkPorts)
 	w.Require(c.chooseNodes)

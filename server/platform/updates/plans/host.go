@@ -144,6 +144,24 @@ func (c *change) checkKeptHosts(v View, _ *Writes, m *member, out *model.Planned
 		"request leaves that service out: run muster up for all services", host)
 }
 
+// checkSkippedRestrictions refuses a new release behind a skipped app whose host is to get a restriction, because the
+// release may expect that restriction. A one-shot serves no visitors.
+func (c *change) checkSkippedRestrictions(v View, _ *Writes, m *member, out *model.PlannedApp) error {
+	if len(c.skipped) == 0 || !c.changed[out.Name] || c.isOneShot(out.Name) {
+		return nil
+	}
+	fronts := projects.Dependents(v, c.app(v, m))
+	for _, skipped := range c.skipped {
+		isFront := slices.ContainsFunc(fronts, func(a *model.App) bool { return a.Name == skipped.App.Name })
+		k := slices.IndexFunc(skipped.App.Hosts, hosts.RoutesOf(v, skipped.hostKeys()).LacksRestriction)
+		if isFront && k >= 0 {
+			return model.Errorf(model.Conflict, "its new release has to wait until %s is restricted as the file says, and "+
+				"this request leaves %s out: run muster up for all services", skipped.App.Hosts[k].Host, skipped.App.Name)
+		}
+	}
+	return nil
+}
+
 // keptHostOf returns a host that an app keeps only because the request skips the app that is to get it, or "".
 func (t *Target) keptHostOf(v View, a *model.App) string {
 	if m := t.member(a.Name); m != nil {

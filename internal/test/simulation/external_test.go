@@ -124,17 +124,45 @@ func (w *world) useExternal(*project, string) {
 		return want(!slices.ContainsFunc(w.server().Insight.Problems(w.ctx, 0), isItsOutage), "its outage continues")
 	})
 	w.useFleet(name + "-fleet")
+	w.restartLease(name + "-worker")
+}
+
+// restartLease removes a lease that is in maintenance, and registers it again.
+func (w *world) restartLease(name string) {
+	const address = "198.51.100.12"
+	w.externalHosts.Set(outside.Accepts, address)
+	checks := []fields{{"name": "up", "kind": model.TCPCheck}}
+	lease := fields{"name": name, "address": address, "port": 80, "checks": checks, "removeAfter": "1h"}
+	var id model.ServiceID
+	isHealthyAndUnpublished := func() error {
+		for s := range w.view().ServicesNamed(name) {
+			if !s.Gone() && isHealthy(s) {
+				id = s.ID
+				return w.resolves(name, 0)()
+			}
+		}
+		return errors.New("no lease is healthy")
+	}
+	w.demandEffect("registerService", lease, w.resolves(name, 1))
+	w.demandEffect("setMaintenance", fields{"serviceId": name}, isHealthyAndUnpublished)
+	w.demandEffect("removeService", fields{"id": string(id)}, w.resolves(name, 0))
+	w.demandEffect("registerService", lease, isHealthyAndUnpublished)
+	w.demandEffect("setMaintenance", fields{"serviceId": name, "end": true}, w.resolves(name, 1))
+	w.demandEffect("removeService", fields{"id": string(id)}, w.resolves(name, 0))
+}
+
+// resolves wants the directory of the nodes to have some entries for a name.
+func (w *world) resolves(name string, wanted int) goal {
+	return func() error {
+		entries, _ := w.server().sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
+		return want(len(entries) == wanted, "nodes have %v, want %d entries", entries, wanted)
+	}
 }
 
 // useFleet labels two external services, takes them out of the feed by selectors, and removes them together.
 func (w *world) useFleet(name string) {
 	const first, second = "198.51.100.10", "198.51.100.11"
-	nodesResolve := func(wanted int) goal {
-		return func() error {
-			entries, _ := w.server().sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
-			return want(len(entries) == wanted, "nodes have %v, want %d entries", entries, wanted)
-		}
-	}
+	nodesResolve := func(wanted int) goal { return w.resolves(name, wanted) }
 	all, canary := fields{"fleet": name}, fields{"fleet": name, "canary": "yes"}
 	w.demandEffect("registerService", fields{"name": name, "address": first, "port": 80, "labels": all}, nodesResolve(1))
 	w.demandEffect("registerService", fields{"name": name, "address": second, "port": 80}, nodesResolve(2))

@@ -67,7 +67,8 @@ func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				server, _ := openWithSimulatedHosts(t)
+				setup, _ := setupWithSimulatedHosts(t)
+				server := fixture.Open(t, setup)
 				registrar := newRegistrarOfDB(t, server, "db")
 				lease := leasedDB(hostA)
 				lease.Labels = labels
@@ -78,7 +79,7 @@ func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
 				}
 				fixture.NoError(t, fixture.ErrOf(server.Services.SetMaintenance(caller, c.input)))
 				fixture.NoError(t, fixture.ErrOf3(server.RemoveService(registrar, first.ID)))
-				time.Sleep(time.Minute)
+				restartAfterDowntime(t, server, setup, time.Minute)
 
 				second := registerAs(t, server, registrar, lease)
 

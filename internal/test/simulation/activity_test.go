@@ -68,7 +68,7 @@ func volumeActivities(v registry.View, p *project) (all []activity) {
 			continue
 		}
 		o := j.Volumes[0]
-		isPartOfAnother := o.Staged
+		isPartOfAnother := o.Staged && !o.StopsApps // a restore in place stages its own download
 		// The renaming of an abandoned copy waits for a node that may never return, and holds nothing up.
 		if isPartOfAnother || j.Kind == model.SetAsideJob || !strings.HasPrefix(o.Name, p.name+".") {
 			continue

@@ -30,9 +30,12 @@ ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 # Inlining makes these large packages slow to compile, and gains little when they run.
 NOT_INLINED := $(addprefix github.com/muster-cloud/muster/,graph/generated client/operations cmd/muster/... \
-	server/platform/updates/... server/registry/test/... internal/test/simulation internal/test/e2e)
+	server/registry/test/... internal/test/simulation internal/test/e2e)
 NOT_INLINED += github.com/goccy/go-yaml/... github.com/minio/minio-go/... github.com/nicholas-fedor/shoutrrr/... \
 	github.com/pressly/goose/... github.com/tinylib/msgp/... github.com/wneessen/go-mail/... go.opentelemetry.io/...
+# These spend their time in system calls.
+NOT_INLINED += github.com/godbus/dbus/... github.com/google/nftables/... github.com/prometheus/procfs/... \
+	github.com/vishvananda/netlink/...
 BUILD_FLAGS += $(foreach package,$(NOT_INLINED),'-gcflags=$(package)=-dwarf=false -l')
 # SQLite compiles much faster than with -O2, and the benchmarks of the store lose 2 %.
 export CGO_CFLAGS ?= -O1

@@ -23,6 +23,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/externalcheck"
 	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -48,7 +49,7 @@ func newAPI(t testing.TB) *api {
 
 func newAPIWith(t testing.TB, options apiOptions) *api {
 	t.Helper()
-	database, err := store.Open(t.Context(), store.Options{Dir: t.TempDir()})
+	database, err := fixture.OpenStore(t.Context(), store.Options{Dir: t.TempDir()})
 	noError(t, err)
 	hub := watch.New(database, watch.Options{})
 	a := &api{store: database, caller: model.Local()}

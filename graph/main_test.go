@@ -3,12 +3,7 @@ package graph_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
-	"github.com/muster-cloud/muster/internal/test/tmpfs"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
-func TestMain(m *testing.M) {
-	tmpfs.Use()
-	tier.Select()
-	m.Run()
-}
+func TestMain(m *testing.M) { fixture.Main(m) }

@@ -17,7 +17,9 @@ import (
 func TestKeeper_RefreshesWhileDesired(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const shortTTL = 30 * time.Second
-		keeper, stream := startKeeperOnNewStream(t)
+		stream := startStreamToOutlast(t)
+		options := registration.KeeperOptions{MaxAge: stream.MaxAge}
+		keeper, _ := startKeeper(t, registration.NewJetStream(stream, ourOrigin), options)
 		short := entryWithTTL("short", shortTTL)
 		withoutTTL := entryWithoutTTL("without-ttl")
 		forever := entryWithTTL("forever", model.RegistrationTTLForever)
@@ -38,9 +40,9 @@ func TestKeeper_RefreshesWhileDesired(t *testing.T) {
 		wantEqual(t, "removal markers", counts.Markers, 0)
 		wantEqual(t, "overtaken messages", counts.Overtaken, 0)
 
-		// The other two outlast the age limit. The short entry is dropped, which saves a day of its refreshes.
+		// The other two outlast the age limit. The short entry is dropped, which saves its refreshes.
 		keeper.Replace(bySubject(withoutTTL, forever))
-		time.Sleep(registration.DefaultMaxAge + time.Hour)
+		time.Sleep(stream.MaxAge() * 5 / 4)
 		wantStreamHolds(t, stream, withoutTTL, forever)
 	})
 }

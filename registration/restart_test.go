@@ -12,7 +12,7 @@ import (
 // that differ.
 func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		stream, _ := startServerWithStream(t)
+		stream := startStreamToOutlast(t)
 		options := registration.KeeperOptions{MaxAge: stream.MaxAge}
 		withoutTTL, changed := entryWithoutTTL("without-ttl"), entryWithoutTTL("changed")
 		forever := entryWithTTL("forever", model.RegistrationTTLForever)
@@ -42,7 +42,7 @@ func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
 		wantEqual(t, "pending subjects", counts.Pending, 0)
 
 		// The new keeper also refreshes the entries that it did not write, so they outlast the stream's age limit.
-		time.Sleep(registration.DefaultMaxAge + 6*time.Hour)
+		time.Sleep(stream.MaxAge() * 5 / 4)
 		wantStreamHolds(t, stream, withoutTTL, changed, forever, short)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
@@ -146,6 +147,16 @@ func startServerWithStream(t testing.TB) (_ *registration.Stream, js jetstream.J
 	stream := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
 	wantEnsureChanges(t, stream, "created")
 	return stream, conn.JetStream()
+}
+
+// startStreamToOutlast is startServerWithStream for tests that wait beyond the stream's age limit. Only the full load has
+// the default limit, because a day of an idle NATS server takes seconds of real time.
+func startStreamToOutlast(t testing.TB) *registration.Stream {
+	t.Helper()
+	options := registration.StreamOptions{MaxAge: load.Size(time.Hour, 0)}
+	stream := connectStream(t, startServer(t, registration.EmbeddedOptions{}), options)
+	wantEnsureChanges(t, stream, "created")
+	return stream
 }
 
 // wantEnsureChanges calls Ensure, and compares the settings that it has changed.

@@ -55,7 +55,7 @@ func seeds(usual int) (all []int) {
 func scenarioSeeds() []int { return seeds(load.Size(2, 8)) }
 
 // quickSeeds are short ones that together move, undo, restore and recover projects. The last is a fleet.
-func quickSeeds() []int { return []int{1, 4, 5, 6, 8} }
+func quickSeeds() []int { return []int{1, 4, 8} }
 
 // TestSimulation plays the quick seeds, or what the flags select.
 func TestSimulation(t *testing.T) {

@@ -7,8 +7,9 @@ import (
 )
 
 // firstBuild is a go whose download ends only after SQLite is compiled. It waits until the output shows each step.
+// script creates that file after it starts the build, and an error message of grep would count as a compiled package.
 const firstBuild = `shows() {
-	for _ in {1..3000}; do grep -q "$1" output && return; sleep 1; done
+	for _ in {1..3000}; do grep -qs "$1" output && return; sleep 1; done
 	exit 1
 }
 case $* in

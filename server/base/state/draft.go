@@ -13,9 +13,11 @@ type draft struct {
 }
 
 type draftEdit struct {
-	*edit[string, model.Object]
-	actor  model.Actor
-	before *model.Object // nil: the object is new
+	step    // not its generic type, which most packages would reach through Batch: see rows.go
+	object  *model.Object
+	deleted bool
+	actor   model.Actor
+	before  *model.Object // nil: the object is new
 }
 
 // BeginDraft makes the following changes of this kind provisional: later steps see them, but they are neither logged
@@ -70,7 +72,8 @@ func (e sharedEdit) apply(b *Batch, actor model.Actor) {
 		e.edit.apply(b, actor)
 		return
 	}
-	b.draft.edits = append(b.draft.edits, draftEdit{e.edit, actor, tableObject.get(b.View, byID, e.object.ID)})
+	before := tableObject.get(b.View, byID, e.object.ID)
+	b.draft.edits = append(b.draft.edits, draftEdit{e.edit, e.object, e.deleted, actor, before})
 	if e.deleted {
 		tableObject.delete(b, e.object)
 	} else {

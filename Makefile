@@ -28,9 +28,9 @@ BUILD_FLAGS := -trimpath
 # Debug information costs build time, and only a debugger needs it: stack traces and profiles work without.
 ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-# Inlining makes these large packages slow to compile, and gains little when they run.
+# Inlining makes these large packages slow to compile, and gains little when they run. Releases have it everywhere.
 NOT_INLINED := $(addprefix github.com/muster-cloud/muster/,graph/generated client/operations cmd/muster/... \
-	server/registry/test/... internal/test/simulation internal/test/e2e)
+	server/platform/data/... server/platform/updates/... server/registry/test/... internal/test/simulation internal/test/e2e)
 NOT_INLINED += github.com/goccy/go-yaml/... github.com/minio/minio-go/... github.com/nicholas-fedor/shoutrrr/... \
 	github.com/pressly/goose/... github.com/tinylib/msgp/... github.com/wneessen/go-mail/... go.opentelemetry.io/...
 # These spend their time in system calls.

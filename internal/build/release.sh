@@ -11,7 +11,7 @@ export VERSION OUT=${OUT:-bin/release}
 rm -f "$OUT"/SHA256SUMS "$OUT"/muster-{darwin,linux}-*
 internal/build/package.sh
 for client in ${CLIENTS:-darwin-amd64 darwin-arm64 linux-amd64 linux-arm64}; do
-	CGO_ENABLED=0 GOOS=${client%-*} GOARCH=${client#*-} go build -trimpath -tags=client \
+	CGO_ENABLED=0 GOOS=${client%-*} GOARCH=${client#*-} go build -trimpath -gcflags=all=-dwarf=false -tags=client \
 		-ldflags="-s -w -X $(go list -m)/cmd/muster/internal/buildversion.packageVersion=${VERSION#v}" \
 		-o "$OUT/muster-$client" ./cmd/muster
 done

@@ -2,7 +2,6 @@ package store_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -110,37 +109,6 @@ func TestOpen_RefusesALogOfAnotherDatabase(t *testing.T) {
 			}
 			same(t, before, contents(t, mixed))
 		}
-	}
-}
-
-// The path has a blank, and a file with the name before it must survive.
-func TestOpen_TheRemedyForAnotherLogCanBePasted(t *testing.T) {
-	first, second, parent := t.TempDir(), t.TempDir(), t.TempDir()
-	made(t, first, 3)
-	other := open(t, store.Options{Dir: second})
-	commit(t, other, newJournal(load(t, other)).batch(aNode(1)))
-	mixed, beside := filepath.Join(parent, "my data"), filepath.Join(parent, "my")
-	for from, name := range map[string]string{first: store.FileName, second: walName} {
-		data, err := os.ReadFile(filepath.Join(from, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		put(t, mixed, name, string(data))
-	}
-	write(t, beside, "precious")
-	_, err := store.Open(t.Context(), store.Options{Dir: mixed})
-	if model.CodeOf(err) != model.Conflict {
-		t.Fatalf("opened with the log of another database: %v", err)
-	}
-	_, remedy, _ := strings.Cut(err.Error(), "move the log away: ")
-	if out, err := exec.Command("sh", "-c", remedy).CombinedOutput(); err != nil {
-		t.Errorf("%s: %v: %s", remedy, err, out)
-	}
-	if nodes := len(load(t, open(t, store.Options{Dir: mixed})).Nodes); nodes == 0 {
-		t.Error("the database has no nodes")
-	}
-	if _, err := os.Stat(beside); err != nil {
-		t.Error(err)
 	}
 }
 

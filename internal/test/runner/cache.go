@@ -16,7 +16,7 @@ import (
 // Go reuses a result if the test binary, its flags, and the variables and files of the module that its tests have read
 // are the same. This file covers the inputs that Go does not see.
 
-// startsPrograms reports whether an import lets a package or its tests start other programs.
+// startsPrograms reports whether an import lets tests start other programs.
 func startsPrograms(importPath string) bool {
 	return slices.Contains([]string{
 		"os/exec",
@@ -28,8 +28,8 @@ func startsPrograms(importPath string) bool {
 	}, importPath)
 }
 
-// uniquePath returns PATH with a missing directory that no other run has. A test that starts a program through another
-// package reads PATH to find it, so Go does not reuse its result.
+// uniquePath returns PATH with a missing directory that no other run has. A test that starts a program through other
+// code reads PATH to find it, so Go does not reuse its result.
 func uniquePath() string { return os.Getenv("PATH") + ":/nonexistent/" + rand.Text() }
 
 // earlyVariable matches the variables that are read before the first test, when Go does not record reads yet.

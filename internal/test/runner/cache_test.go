@@ -23,6 +23,7 @@ func TestLanes_ReuseOnlyWhatCannotHaveChanged(t *testing.T) {
 	err := os.CopyFS(".", fstest.MapFS{
 		"go.mod":             file("module " + module),
 		"tool/tool.go":       file(`package tool; import "os/exec"; func Run() error { return exec.Command("true").Run() }`),
+		"tool/a_test.go":     file("package tool; import `testing`\nfunc TestA(t *testing.T) {}"),
 		"pure/a_test.go":     testFile("os", "len(os.Args) == 0"),
 		"indirect/a_test.go": testFile(module+"/tool", "tool.Run() != nil"),
 		"direct/a_test.go":   testFile("os/exec", `exec.Command("/bin/sh", "-c", "exit $GOGC").Run() != nil`),
@@ -49,7 +50,7 @@ func TestLanes_ReuseOnlyWhatCannotHaveChanged(t *testing.T) {
 		}
 	}
 	wantCached("at first", tier.Machine{}, map[string]bool{})
-	wantCached("again", tier.Machine{}, map[string]bool{"pure": true})
+	wantCached("again", tier.Machine{}, map[string]bool{"pure": true, "tool": true})
 	tests = []tier.Test{{Package: "pure", Name: "TestA"}}
 	wantCached("with other privileges", tier.Machine{Capabilities: 1}, map[string]bool{})
 	t.Setenv("RAPID_SEED", t.TempDir())

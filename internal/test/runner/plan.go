@@ -14,10 +14,10 @@ import (
 
 const module = "github.com/muster-cloud/muster"
 
-// findTests returns the tests of the module in the working directory, and the packages that start other programs.
+// findTests returns the tests of the module in the working directory, and the packages whose tests start programs.
 func findTests() (tests []tier.Test, external map[string]bool, err error) {
 	const format = `{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}};` +
-		`{{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`
+		`{{join .TestImports " "}} {{join .XTestImports " "}}`
 	list := exec.Command("go", "list", "-buildvcs=false", "-f", format, "./...")
 	list.Stderr = os.Stderr
 	out, err := list.Output()

@@ -79,6 +79,11 @@ func TestScripts(t *testing.T) {
 			5666, "+0s portal shop private; +30s portal shop public-proxy; +30s portal shop only-both-proxy; " +
 				"+0s reboot shop any",
 		},
+		"flags give the domain to a proxy that fails, and the repair lacks those flags": {
+			5666, "+0s portal shop private; +30s portal shop pinned-public; " +
+				"+30s portal shop pinned-bad-both-public-proxy; +60s kill-server shop 5s; " +
+				"+30s portal shop flagless-public-proxy; +30s reboot shop any",
+		},
 		"a project begins during a restore that fails": {
 			5666, "+0s up shop good; +20s down shop volumes; +30s restore shop idle; +0s up shop good",
 		},

@@ -26,7 +26,7 @@ func PsCommand(cli *kit.CLI) *cobra.Command {
 				project = projectOfDirectory(c.Context(), cli)
 			}
 			filter := &model.AppFilter{Project: flagvalue.NilIfEmpty(project)}
-			return appListing(cli).Print(c.Context(), cli, filter, watch)
+			return Listing(cli).Print(c.Context(), cli, filter, watch)
 		},
 	}
 	c.Flags().StringVarP(&project, "project", "p", "", "list only the apps of this `PROJECT`")

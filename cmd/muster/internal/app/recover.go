@@ -96,7 +96,7 @@ func recoverApp(
 		failure = awaitApp(ctx, cli, &wait, kit.WaitFlags{Wanted: !detach, Timeout: recoverPatience})
 	}
 	out := map[string]any{"app": wait.App, "jobs": volume.WithTextDurations(jobs), "warnings": recovery.Warnings}
-	return errors.Join(failure, cli.PrintResult(out, func(w io.Writer) { PrintTable(cli, w, []*client.App{wait.App}) }))
+	return errors.Join(failure, cli.PrintResult(out, func(w io.Writer) { Listing(cli).PrintTable(w, wait.App) }))
 }
 
 // AwaitMigrations waits for the one-shots of a project that the jobs of a recovery have started again. The jobs must

@@ -31,7 +31,7 @@ func appListCommand(cli *kit.CLI) *cobra.Command {
 		Args: kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			filter := &model.AppFilter{Project: flagvalue.NilIfEmpty(project)}
-			return appListing(cli).Print(c.Context(), cli, filter, watch)
+			return Listing(cli).Print(c.Context(), cli, filter, watch)
 		},
 	}
 	c.Flags().StringVar(&project, "project", "", "list only the apps of this `PROJECT`")
@@ -39,30 +39,18 @@ func appListCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-func appListing(cli *kit.CLI) kit.Listing[client.App, model.AppFilter] {
+// Listing describes the table of `muster app list`.
+func Listing(cli *kit.CLI) kit.Listing[client.App, model.AppFilter] {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3}}
+	t.AddRow("NAME", "STATUS", "READY", "RELEASE", "AGE", "REASON")
 	return kit.Listing[client.App, model.AppFilter]{
-		Table:  appTable(cli),
+		Table:  t,
 		Widest: map[int]string{1: string(model.AppRemoving) + kit.GoneMark},
 		AddRow: addApp,
 		All:    (*client.Client).AllApps,
 		Watch:  (*client.Client).WatchApps,
 		Object: func(e client.Event) *client.App { return e.App },
 	}
-}
-
-func appTable(cli *kit.CLI) *output.Table {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3}}
-	t.AddRow("NAME", "STATUS", "READY", "RELEASE", "AGE", "REASON")
-	return t
-}
-
-// PrintTable prints apps as `muster app list` does.
-func PrintTable(cli *kit.CLI, w io.Writer, apps []*client.App) {
-	t := appTable(cli)
-	for _, o := range apps {
-		addApp(t, o, "")
-	}
-	t.Print(w)
 }
 
 // addApp adds a row for an app; note is appended to its status.

@@ -88,7 +88,7 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 	if failure == nil && cli.Format == output.AsTable {
 		printAddresses(cli.Std.Err, o)
 	}
-	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { PrintTable(cli, out, []*client.App{d.App}) }))
+	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { Listing(cli).PrintTable(out, d.App) }))
 }
 
 // awaitOtherRollouts waits for the project of an app, if a change of its domains has outlasted its own rollout.
@@ -137,7 +137,7 @@ func finishApp(ctx context.Context, cli *kit.CLI, wait Wait, w kit.WaitFlags) er
 		return errors.Join(failure, err)
 	}
 	return errors.Join(failure, cli.PrintResult(wait.App, func(out io.Writer) {
-		PrintTable(cli, out, []*client.App{wait.App})
+		Listing(cli).PrintTable(out, wait.App)
 	}))
 }
 

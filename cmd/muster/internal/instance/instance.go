@@ -125,28 +125,16 @@ func instanceListCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func instanceListing(cli *kit.CLI) kit.Listing[client.Instance, model.InstanceFilter] {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 5}}
+	t.AddRow("ID", "NAME", "STATUS", "TYPE", "NODE", "ADDR", "IMAGE", "AGE", "REASON")
 	return kit.Listing[client.Instance, model.InstanceFilter]{
-		Table:  instanceTable(cli),
+		Table:  t,
 		Widest: map[int]string{2: string(model.Terminated) + kit.GoneMark},
 		AddRow: addInstance,
 		All:    (*client.Client).AllInstances,
 		Watch:  (*client.Client).WatchInstances,
 		Object: func(e client.Event) *client.Instance { return e.Instance },
 	}
-}
-
-func printInstances(cli *kit.CLI, w io.Writer, instances []*client.Instance) {
-	t := instanceTable(cli)
-	for _, i := range instances {
-		addInstance(t, i, "")
-	}
-	t.Print(w)
-}
-
-func instanceTable(cli *kit.CLI) *output.Table {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 5}}
-	t.AddRow("ID", "NAME", "STATUS", "TYPE", "NODE", "ADDR", "IMAGE", "AGE", "REASON")
-	return t
 }
 
 // addInstance adds a row for an instance; note is appended to its status.

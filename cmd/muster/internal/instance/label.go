@@ -47,7 +47,7 @@ them. To delete it instead, use muster instance terminate.`,
 				return api.AdoptInstance(ctx, id)
 			}
 			return kit.PrintCall(c.Context(), cli, adopt, model.InstanceID(args[0]),
-				func(w io.Writer, i *client.Instance) { printInstances(cli, w, []*client.Instance{i}) })
+				func(w io.Writer, i *client.Instance) { instanceListing(cli).PrintTable(w, i) })
 		},
 	}
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before taking a replica out of its app")

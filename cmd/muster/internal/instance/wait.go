@@ -95,7 +95,7 @@ func awaitAndPrint(
 	if wait := (*exit.WaitError)(nil); failure != nil && !errors.As(failure, &wait) {
 		return i, failure
 	}
-	err := cli.PrintResult(i, func(out io.Writer) { printInstances(cli, out, []*client.Instance{i}) })
+	err := cli.PrintResult(i, func(out io.Writer) { instanceListing(cli).PrintTable(out, i) })
 	return i, errors.Join(failure, err)
 }
 

@@ -49,12 +49,15 @@ func (l Listing[T, F]) Print(ctx context.Context, cli *CLI, filter *F, watch boo
 	if err != nil {
 		return err
 	}
-	return cli.PrintResult(objects, func(w io.Writer) {
-		for _, object := range objects {
-			l.AddRow(l.Table, object, "")
-		}
-		l.Table.Print(w)
-	})
+	return cli.PrintResult(objects, func(w io.Writer) { l.PrintTable(w, objects...) })
+}
+
+// PrintTable prints objects as the list command does.
+func (l Listing[T, F]) PrintTable(w io.Writer, objects ...*T) {
+	for _, object := range objects {
+		l.AddRow(l.Table, object, "")
+	}
+	l.Table.Print(w)
 }
 
 func (l Listing[T, F]) followChanges(ctx context.Context, cli *CLI, api *client.Client, filter *F) error {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 )
@@ -59,13 +60,5 @@ func networkID() (string, error) { return os.Readlink("/proc/thread-self/ns/net"
 
 func ownedBy(info os.FileInfo, owners []uint32) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return false
-	}
-	for _, owner := range owners {
-		if stat.Uid == owner {
-			return true
-		}
-	}
-	return false
+	return ok && slices.Contains(owners, stat.Uid)
 }

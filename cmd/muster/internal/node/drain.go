@@ -105,7 +105,7 @@ func drainNode(ctx context.Context, cli *kit.CLI, in model.DrainNodeInput, w kit
 			return err
 		}
 	}
-	return cli.PrintResult(n, func(out io.Writer) { printNodes(cli, out, []*client.Node{n}) })
+	return cli.PrintResult(n, func(out io.Writer) { nodeListing(cli).PrintTable(out, n) })
 }
 
 // qualifiedName adds the project to the name of a replica, which other projects may use too.

@@ -145,7 +145,7 @@ func addMachines(ctx context.Context, cli *kit.CLI, hosts []string, flags machin
 		cli.Notify("%s", output.OneLine(err.Error()))
 		failed = append(failed, host)
 	}
-	if err := cli.PrintResult(nodes, func(w io.Writer) { printNodes(cli, w, nodes) }); err != nil {
+	if err := cli.PrintResult(nodes, func(w io.Writer) { nodeListing(cli).PrintTable(w, nodes...) }); err != nil {
 		return err
 	}
 	if len(failed) > 0 {

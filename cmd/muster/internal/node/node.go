@@ -58,28 +58,16 @@ func nodeListCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func nodeListing(cli *kit.CLI) kit.Listing[client.Node, model.NodeFilter] {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
+	t.AddRow("ID", "STATUS", "ADDR", "INSTANCES", "CPU FREE", "MEMORY FREE", "IMAGES", "LAST SEEN", "CONDITIONS")
 	return kit.Listing[client.Node, model.NodeFilter]{
-		Table:  nodeTable(cli),
+		Table:  t,
 		Widest: map[int]string{1: string(model.Unhealthy)},
 		AddRow: func(t *output.Table, n *client.Node, note string) { addNode(cli, t, n, note) },
 		All:    (*client.Client).AllNodes,
 		Watch:  (*client.Client).WatchNodes,
 		Object: func(e client.Event) *client.Node { return e.Node },
 	}
-}
-
-func printNodes(cli *kit.CLI, w io.Writer, nodes []*client.Node) {
-	t := nodeTable(cli)
-	for _, n := range nodes {
-		addNode(cli, t, n, "")
-	}
-	t.Print(w)
-}
-
-func nodeTable(cli *kit.CLI) *output.Table {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
-	t.AddRow("ID", "STATUS", "ADDR", "INSTANCES", "CPU FREE", "MEMORY FREE", "IMAGES", "LAST SEEN", "CONDITIONS")
-	return t
 }
 
 // addNode adds a row for a node; note is appended to its status.
@@ -140,7 +128,7 @@ muster node uncordon.`,
 				return api.CordonNode(ctx, args[0], reason)
 			}
 			return kit.PrintQuery(c.Context(), cli, cordon,
-				func(w io.Writer, n *client.Node) { printNodes(cli, w, []*client.Node{n}) })
+				func(w io.Writer, n *client.Node) { nodeListing(cli).PrintTable(w, n) })
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason to record in the change log")
@@ -157,7 +145,7 @@ func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 				return uncordonNode(ctx, cli, api, args[0])
 			}
 			return kit.PrintQuery(c.Context(), cli, uncordon,
-				func(w io.Writer, n *client.Node) { printNodes(cli, w, []*client.Node{n}) })
+				func(w io.Writer, n *client.Node) { nodeListing(cli).PrintTable(w, n) })
 		},
 	}
 }

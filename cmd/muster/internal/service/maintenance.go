@@ -128,7 +128,8 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 			}
 		}
 	}
-	return cli.PrintResult(result, func(w io.Writer) { printServices(cli, w, pointersTo(result.Services)) })
+	services := pointersTo(result.Services)
+	return cli.PrintResult(result, func(w io.Writer) { serviceListing(cli).PrintTable(w, services...) })
 }
 
 func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult) {

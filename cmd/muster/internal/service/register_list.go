@@ -78,7 +78,8 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o 
 		pruneErr = p.prune(ctx, unlisted)
 	}
 	waitErr := awaitAll(ctx, api, applied, o.wait, deadline)
-	if err := cli.PrintResult(applied, func(out io.Writer) { printServices(cli, out, applied) }); err != nil {
+	table := func(w io.Writer) { serviceListing(cli).PrintTable(w, applied...) }
+	if err := cli.PrintResult(applied, table); err != nil {
 		return err
 	}
 	if len(failures) == 0 {

@@ -83,7 +83,8 @@ func (r *removal) removeSeveral(
 	if wait := newWait(r.wait, Removed); wait != nil {
 		waitErr = awaitAll(ctx, api, services, wait, time.Now().Add(wait.Timeout))
 	}
-	if err := cli.PrintResult(services, func(w io.Writer) { printServices(cli, w, services) }); err != nil {
+	table := func(w io.Writer) { serviceListing(cli).PrintTable(w, services...) }
+	if err := cli.PrintResult(services, table); err != nil {
 		return err
 	}
 	return waitErr

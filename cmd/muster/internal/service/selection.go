@@ -78,7 +78,7 @@ func (s *selection) printPlan(cli *kit.CLI, plan *client.ServicePlan) error {
 	for _, warning := range plan.Warnings {
 		access.PrintWarning(cli, warning)
 	}
-	return cli.PrintResult(plan, func(w io.Writer) { printServices(cli, w, pointersTo(plan.Services)) })
+	return cli.PrintResult(plan, func(w io.Writer) { serviceListing(cli).PrintTable(w, pointersTo(plan.Services)...) })
 }
 
 func pointersTo(services []client.Service) []*client.Service {

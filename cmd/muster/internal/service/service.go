@@ -106,8 +106,10 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 	if cli.Format == output.AsTable {
 		all = (*client.Client).AllServiceSummaries
 	}
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 3, 4, 6}}
+	t.AddRow("ID", "NAME", "STATUS", "HEALTH", "INSTANCE", "NODE", "ADDRESS", "FEED", "AGE", "REASON")
 	return kit.Listing[client.Service, model.ServiceFilter]{
-		Table: serviceTable(cli),
+		Table: t,
 		Widest: map[int]string{
 			2: string(model.ServiceRemoved) + kit.GoneMark,
 			3: string(model.HealthOK) + isWithheld,
@@ -118,20 +120,6 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 		Watch:  (*client.Client).WatchServices,
 		Object: func(e client.Event) *client.Service { return e.Service },
 	}
-}
-
-func printServices(cli *kit.CLI, w io.Writer, services []*client.Service) {
-	t := serviceTable(cli)
-	for _, s := range services {
-		addService(cli, t, s, "")
-	}
-	t.Print(w)
-}
-
-func serviceTable(cli *kit.CLI) *output.Table {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 3, 4, 6}}
-	t.AddRow("ID", "NAME", "STATUS", "HEALTH", "INSTANCE", "NODE", "ADDRESS", "FEED", "AGE", "REASON")
-	return t
 }
 
 // addService adds a row for a service; note is appended to its status.

@@ -105,7 +105,7 @@ func finishService(ctx context.Context, cli *kit.CLI, api *client.Client, s *cli
 	if wait := (*exit.WaitError)(nil); failure != nil && !errors.As(failure, &wait) {
 		return failure
 	}
-	err := cli.PrintResult(s, func(out io.Writer) { printServices(cli, out, []*client.Service{s}) })
+	err := cli.PrintResult(s, func(out io.Writer) { serviceListing(cli).PrintTable(out, s) })
 	return errors.Join(failure, err)
 }
 

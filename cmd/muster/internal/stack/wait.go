@@ -150,7 +150,7 @@ func (u *up) printStatus(w io.Writer, state *model.AppliedProject) {
 	case u.isBrief() && state.Status == model.ProjectRunning:
 		printLine(w, "version %d of %s is %s", state.Version, u.result.Project, state.Status)
 	case u.printsAll(), u.hasSucceeded(state) && !state.Verdict.Is(model.VersionBroken):
-		app.PrintTable(u.CLI, w, u.result.Apps)
+		app.Listing(u.CLI).PrintTable(w, u.result.Apps...)
 	}
 }
 

@@ -46,10 +46,7 @@ func loginPortsOf(v View, release *model.Release) (ports []int) {
 	if a == nil || a.Member == nil {
 		return nil
 	}
-	guarded := map[string]*model.Host{}
-	for key, h := range storedHosts.Tagged(v, state.AdmittedBy.Is(strings.ToLower(a.Project))) {
-		guarded[key] = h
-	}
+	guarded := maps.Collect(storedHosts.Tagged(v, state.AdmittedBy.Is(strings.ToLower(a.Project))))
 	for _, u := range updatesIn(v, a.Project) {
 		for key, c := range u.Plan.Changes {
 			if wanted := u.Releases[a.ID]; !c.IsAbandoned && isSameCode(v, a, release.Number, wanted) {

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/backup/snapshot"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -58,6 +60,11 @@ func newCloud() *cloud {
 		instances: map[model.InstanceID]*desiredInstance{}, calls: map[string][]time.Time{}, named: map[string]bool{},
 		asks: make(chan model.AgentRequest), answers: make(chan model.AgentAnswerInput, 10),
 	}
+}
+
+// OpenRepositories keeps the agent from looking for restic, so that the tests don't depend on this machine's PATH.
+func (*cloud) OpenRepositories(string, string) (snapshot.Session, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func (c *cloud) called(name string) error {

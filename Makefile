@@ -16,7 +16,7 @@ export PATH := $(PATH):/usr/local/go/bin
 
 BIN := bin/muster
 # The newest patch of Go. An older Go downloads and uses it, unless GOTOOLCHAIN forbids that.
-GO_PATCH := 1.26.12
+GO_PATCH := 1.27.5
 TOOLCHAIN := $(if $(filter-out help clean install,$(MAKECMDGOALS)),$(shell PATH="$(PATH)" internal/build/toolchain.sh $(GO_PATCH)))
 ifneq ($(TOOLCHAIN),)
 export GOTOOLCHAIN := $(TOOLCHAIN)

@@ -1,7 +1,8 @@
 package graph
 
 import (
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
+
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/graph/scalar"

@@ -1,9 +1,8 @@
 package graph
 
 import (
+	"encoding/json/v2"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/muster-cloud/muster/graph/scalar"
 	"github.com/muster-cloud/muster/model"

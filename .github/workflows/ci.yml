@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.12
+          go-version: 1.27.5
           cache: false # the machine keeps it
       - run: internal/build/pid1.sh --verify
       - run: .ci/run

@@ -14,7 +14,7 @@ permissions:
 jobs:
   govulncheck:
     runs-on: ubuntu-latest
-    container: golang:1.26.12-bookworm # as for releases
+    container: golang:1.27.5-bookworm # as for releases
     timeout-minutes: 20
     env:
       GOFLAGS: -buildvcs=false

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.12
+          go-version: 1.27.5
       - run: internal/build/pid1.sh --verify
       - run: make vet
       - run: make test
@@ -37,6 +37,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.12
+          go-version: 1.27.5
       - run: make client
       - run: bin/client/muster --help

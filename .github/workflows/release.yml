@@ -13,7 +13,7 @@ jobs:
 
   build:
     runs-on: ubuntu-latest
-    container: golang:1.26.12-bookworm # packages need the C library of their build, or a newer one
+    container: golang:1.27.5-bookworm # packages need the C library of their build, or a newer one
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"
 	"strings"
 	"time"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // convert turns each value of a JSON document that is a time.Duration in the Go type t into text. On the wire, a
@@ -86,7 +84,7 @@ func Marshal(in any) ([]byte, error) {
 }
 
 // wireOptions read as encoding/json does, but also accept a duration as text. They cache what they learn about types.
-var wireOptions = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv2.WithUnmarshalers(
+var wireOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.WithUnmarshalers(
 	jsonv2.UnmarshalFunc(func(b []byte, d *time.Duration) error {
 		if bytes.HasPrefix(b, []byte(`"`)) {
 			return UnmarshalDuration(b, d)

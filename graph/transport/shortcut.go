@@ -2,11 +2,11 @@ package transport
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"net/http"
 
 	"github.com/99designs/gqlgen/graphql"
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/muster-cloud/muster/graph/internal/encodehook"
 	"github.com/muster-cloud/muster/model"

@@ -2,8 +2,8 @@
 # Prints the GOTOOLCHAIN that selects a patch of Go. It prints nothing if the installed Go is at least as new, if the
 # user has chosen a toolchain, or if the download fails.
 #
-#   internal/build/toolchain.sh 1.26.12
-#   internal/build/toolchain.sh --warn 1.26.12    only warn if the Go in use is older
+#   internal/build/toolchain.sh 1.27.5
+#   internal/build/toolchain.sh --warn 1.27.5    only warn if the Go in use is older
 #
 # `make client` runs it on macOS, so it must work with bash 3.2 and without GNU programs.
 set -euo pipefail

@@ -1,7 +1,7 @@
 // actionlint has its own module, so that it decides no version of muster's libraries.
 module actionlint
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/rhysd/actionlint/cmd/actionlint
 

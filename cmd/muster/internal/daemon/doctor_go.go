@@ -9,7 +9,7 @@ import (
 )
 
 // patchedGo is the newest patch of the Go that releases are built with. It equals GO_PATCH in the Makefile.
-const patchedGo = "go1.26.12"
+const patchedGo = "go1.27.5"
 
 // examineGo returns a warning if an older Go than patchedGo has built the program. builtBy is a runtime.Version.
 func examineGo(builtBy string) []doctor.Finding {

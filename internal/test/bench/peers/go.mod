@@ -1,7 +1,7 @@
 // This module is separate, so that muster does not depend on etcd.
 module github.com/muster-cloud/muster/internal/test/bench/peers
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/nats-io/nats-server/v2

@@ -11,7 +11,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // ConfigOptions are the options of docker compose config.
@@ -142,10 +142,7 @@ func marshalSorted(p *types.Project) ([]byte, error) {
 	return encodeYAML(&root)
 }
 
+// encodeYAML folds no long values, so that a search finds each value on the line of its key.
 func encodeYAML(value any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := yaml.NewEncoder(&text)
-	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(value), encoder.Close())
-	return text.Bytes(), err
+	return yaml.Dump(value, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
 }

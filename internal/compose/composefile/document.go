@@ -8,14 +8,10 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"sort"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
-
-	"github.com/muster-cloud/muster/internal/text/lazy"
+	"go.yaml.in/yaml/v4"
 )
 
 // The limits of the files of a project. Nodes and bytes are counted with aliases expanded.
@@ -43,11 +39,6 @@ type document struct {
 	bases      map[string][]*document // by the service that extends one in another file
 	visits     int                    // the work of searches and substitutions, in values
 }
-
-var (
-	syntaxLine = lazy.Regexp(`(?s)^yaml: (?:line (\d+): )?(.*)`)
-	anchorName = lazy.Regexp(`anchor '(.*)'`)
-)
 
 // parse returns the documents of a file, or refuses it.
 func (f *Files) parse(path string, text []byte, s scope) (documents []*document) {
@@ -85,10 +76,13 @@ func (f *Files) parse(path string, text []byte, s scope) (documents []*document)
 
 // explainSyntax returns the line and the text of a syntax error, which quotes nothing of the file.
 func explainSyntax(text []byte, err error) (line int, message string) {
-	if match := syntaxLine().FindStringSubmatch(err.Error()); match != nil {
-		line, _ = strconv.Atoi(match[1])
-		message = match[2]
+	failure, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return 0, "this is not valid YAML"
 	}
+	// The parser notices an unclosed quote or bracket only later, so the start of that construct is the better hint.
+	noticedAt := failure.Mark.Line
+	line, message = cmp.Or(failure.ContextMark.Line, noticedAt), failure.Message
 	lines := strings.Split(string(text), "\n")
 	find := func(is func(string) bool) int { return slices.IndexFunc(lines, is) + 1 }
 	tab := find(func(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, " "), "\t") })
@@ -97,12 +91,11 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 		return strings.HasPrefix(strings.TrimLeft(s, " "), "\u00a0") ||
 			strings.Contains(s, ":\u00a0")
 	})
-	switch anchor := anchorName().FindStringSubmatch(message); {
+	switch {
 	case !utf8.Valid(text):
 		return find(func(s string) bool { return !utf8.ValidString(s) }), "this is not UTF-8; save the file as UTF-8"
-	case anchor != nil:
-		return find(func(s string) bool { return strings.Contains(s, "*"+anchor[1]) }),
-			"this alias has no anchor before it; put a value that begins with * in quotes"
+	case strings.Contains(message, "unknown anchor"):
+		return line, "this alias has no anchor before it; put a value that begins with * in quotes"
 	case strings.Contains(message, "max depth"):
 		return line, tooDeep()
 	case fence > 0:
@@ -112,22 +105,10 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 	case tab > 0 && (tab == line || strings.Contains(message, "tab character")):
 		return tab, "this line is indented with a tab; use spaces"
 	case strings.Contains(message, "expected key"), strings.Contains(message, "expected '-'"):
-		return firstFailingLine(lines, err), "this is not valid YAML: " + message +
+		return noticedAt, "this is not valid YAML: " + message +
 			"; check the indentation and the quotes of this line and the one before"
 	}
 	return line, "this is not valid YAML: " + message + "; check indentation and quotes from here on"
-}
-
-// firstFailingLine returns the line that causes an error, for which the parser names the start of the enclosing block.
-func firstFailingLine(lines []string, failure error) int {
-	return sort.Search(len(lines), func(n int) bool {
-		decoder := yaml.NewDecoder(strings.NewReader(strings.Join(lines[:n], "\n")))
-		for {
-			if err := decoder.Decode(new(yaml.Node)); err != nil {
-				return err.Error() == failure.Error()
-			}
-		}
-	})
 }
 
 func tooDeep() string { return fmt.Sprintf("the file is nested more than %d levels deep", maxDepth) }

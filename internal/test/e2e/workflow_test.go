@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // runWorkflow runs all commands of the example in a fresh clone and home, as a runner does. settings has the variables

@@ -151,8 +151,7 @@ func (r *running) stop() {
 
 // pass lets time go by.
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // nudgeNow tells of an instance what holds now.

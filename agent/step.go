@@ -70,11 +70,8 @@ func (g *diskGroup) stopGrace(fallback time.Duration) time.Duration {
 
 // diskOf returns the name of a machine without its generation. It names the disk that all generations share.
 func diskOf(machine string) string {
-	i := strings.LastIndexByte(machine, '-')
-	if i < 0 {
-		return machine
-	}
-	return machine[:i]
+	disk, _, _ := strings.CutLast(machine, "-")
+	return disk
 }
 
 // groupByDisk groups assignments and machines by disk.

@@ -10,7 +10,7 @@ import (
 // Alerting returns the targets of alerts, the open alerts and the silences.
 func (c *Client) Alerting(ctx context.Context) (*model.Alerting, error) {
 	answer, err := operations.GetAlerting(ctx, c.repeating)
-	return required(c, answer.Alerting, err)
+	return c.required(answer.Alerting, err)
 }
 
 // AppAlertSettings returns what an app says about its own alerts.
@@ -25,7 +25,7 @@ func (c *Client) AddAlertTarget(
 	ctx context.Context, in model.AddAlertTargetInput,
 ) (*model.AddAlertTargetPayload, error) {
 	answer, err := operations.AddAlertTarget(ctx, c.once, in)
-	return required(c, answer.AddAlertTarget, err)
+	return c.required(answer.AddAlertTarget, err)
 }
 
 // RemoveAlertTarget deletes a target, and returns the number of messages that still waited for it.
@@ -43,5 +43,5 @@ func (c *Client) TestAlertTarget(ctx context.Context, name string) (problem stri
 // SilenceAlerts sets a silence, or ends it if the duration is 0.
 func (c *Client) SilenceAlerts(ctx context.Context, in model.SilenceAlertsInput) (*model.AlertSilence, error) {
 	answer, err := operations.SilenceAlerts(ctx, c.once, in)
-	return required(c, orZero(answer.SilenceAlerts).Silence, err)
+	return c.required(orZero(answer.SilenceAlerts).Silence, err)
 }

@@ -18,7 +18,7 @@ type (
 // AuditLog returns a page of audit entries, newest first. A nil filter matches all.
 func (c *Client) AuditLog(ctx context.Context, filter *model.AuditFilter, page model.PageInput) (*AuditConnection, error) {
 	answer, err := operations.ListAudit(ctx, c.repeating, filter, page.First, page.After)
-	return required(c, answer.AuditLog, err)
+	return c.required(answer.AuditLog, err)
 }
 
 // AllAudit iterates over the matching audit entries, newest first. It ends after the first error.

@@ -65,7 +65,7 @@ func (c caller) attempt(ctx context.Context, request *graphql.Request, answer an
 }
 
 // required returns the object of an answer, or INTERNAL if the call has succeeded without it.
-func required[T any](c *Client, object *T, err error) (*T, error) {
+func (c *Client) required[T any](object *T, err error) (*T, error) {
 	if err == nil && object == nil {
 		return nil, model.Errorf(model.Internal, "%s answered without the requested data: see its log", c.address())
 	}

@@ -22,20 +22,20 @@ type (
 // ClusterHealth returns the number of nodes and instances in each status, active conditions, and the brake.
 func (c *Client) ClusterHealth(ctx context.Context) (*ClusterHealth, error) {
 	answer, err := operations.ReadClusterHealth(ctx, c.repeating)
-	return required(c, answer.ClusterHealth, err)
+	return c.required(answer.ClusterHealth, err)
 }
 
 // ReleaseBrake releases the brake, so that silent nodes are pruned. reason is recorded in the change log. It returns
 // CONFLICT if the brake does not hold.
 func (c *Client) ReleaseBrake(ctx context.Context, reason string) (*Brake, error) {
 	answer, err := operations.ReleaseBrake(ctx, c.once, reason)
-	return required(c, orZero(answer.ReleaseBrake).Brake, err)
+	return c.required(orZero(answer.ReleaseBrake).Brake, err)
 }
 
 // ServerInfo returns the server's version and current cursor.
 func (c *Client) ServerInfo(ctx context.Context) (*ServerInfo, error) {
 	answer, err := operations.ReadServerInfo(ctx, c.repeating)
-	return required(c, answer.ServerInfo, err)
+	return c.required(answer.ServerInfo, err)
 }
 
 // ChangesInput selects changes of the log. The zero value selects the oldest page.
@@ -50,7 +50,7 @@ type ChangesInput struct {
 func (c *Client) Changes(ctx context.Context, in ChangesInput) (*ChangeConnection, error) {
 	answer, err := operations.ListChanges(ctx, c.repeating,
 		optional(in.Since), optional(in.ObjectID), optional(in.First))
-	return required(c, answer.Changes, err)
+	return c.required(answer.Changes, err)
 }
 
 // optional returns nil for the zero value.
@@ -77,11 +77,11 @@ func (c *Client) RemoveServer(ctx context.Context, name string) error {
 // Forwarding returns what nodes forward for machines outside the cluster.
 func (c *Client) Forwarding(ctx context.Context) (*model.Forwarding, error) {
 	answer, err := operations.GetForwarding(ctx, c.repeating)
-	return required(c, answer.Forwarding, err)
+	return c.required(answer.Forwarding, err)
 }
 
 // SetForwarding changes that setting. It returns CONFLICT if the agent of a node is too old for the mode.
 func (c *Client) SetForwarding(ctx context.Context, input model.SetForwardingInput) (*model.Forwarding, error) {
 	answer, err := operations.SetForwarding(ctx, c.repeating, input)
-	return required(c, orZero(answer.SetForwarding).Forwarding, err)
+	return c.required(orZero(answer.SetForwarding).Forwarding, err)
 }

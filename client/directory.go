@@ -26,7 +26,7 @@ func (c *Client) ReportDirectory(ctx context.Context, uid model.NodeUID, incarna
 // followUpdates joins the parts of each update of a subscription.
 func (c *Client) followUpdates(ctx context.Context, what operation, each func([]byte) error) error {
 	var update []byte
-	err := pull(ctx, c, what, func(part *model.DirectoryPart) error {
+	err := c.pull(ctx, what, func(part *model.DirectoryPart) error {
 		update = append(update, part.Data...)
 		if part.More {
 			return nil

@@ -46,7 +46,7 @@ func (c *Client) CompleteImageDigest(ctx context.Context, name string) (string, 
 // Images returns a page of the server's images, sorted by name.
 func (c *Client) Images(ctx context.Context, page model.PageInput) (*ImageConnection, error) {
 	answer, err := operations.ListImages(ctx, c.repeating, page.First, page.After)
-	return required(c, answer.Images, err)
+	return c.required(answer.Images, err)
 }
 
 // AllImages iterates over the server's images. It ends after the first error.
@@ -59,7 +59,7 @@ func (c *Client) AllImages(ctx context.Context) iter.Seq2[*Image, error] {
 // RemoveImage removes an image. Existing instances continue to run.
 func (c *Client) RemoveImage(ctx context.Context, name string) (*RemovedImage, error) {
 	answer, err := operations.RemoveImage(ctx, c.once, name)
-	return required(c, answer.RemoveImage, err)
+	return c.required(answer.RemoveImage, err)
 }
 
 // ImportImage uploads an archive, plain or compressed with gzip or zstd, and returns the new image. It ends with ctx,
@@ -78,7 +78,7 @@ func (c *Client) ImportImageOfSize(
 	if size >= 0 {
 		query.Set("size", strconv.FormatInt(size, 10))
 	}
-	return resend(ctx, c, body, func(body io.Reader) (*Image, error) { return c.putImage(ctx, name, query, body) })
+	return c.resend(ctx, body, func(body io.Reader) (*Image, error) { return c.putImage(ctx, name, query, body) })
 }
 
 func (c *Client) putImage(ctx context.Context, name string, query url.Values, body io.Reader) (*Image, error) {

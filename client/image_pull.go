@@ -18,7 +18,7 @@ type (
 // result until that has an Image. It makes one attempt.
 func (c *Client) PullImage(ctx context.Context, in model.PullImageInput) (*ImagePull, error) {
 	answer, err := operations.PullImage(ctx, c.once, in.Reference, in.Name, in.ID, in.Wait)
-	return required(c, orZero(answer.PullImage).Pull, err)
+	return c.required(orZero(answer.PullImage).Pull, err)
 }
 
 // ImageTag returns the present state of the tag from which an image was pulled. NOT_FOUND: it was not pulled by a tag.
@@ -42,13 +42,13 @@ func (c *Client) RegistryLogins(ctx context.Context) ([]RegistryLogin, error) {
 // LoginRegistry stores the settings of an OCI registry on the server, if the registry accepts them.
 func (c *Client) LoginRegistry(ctx context.Context, login model.RegistryLogin) (*RegistryLogin, error) {
 	answer, err := operations.LoginRegistry(ctx, c.once, login)
-	return required(c, orZero(answer.LoginRegistry).Login, err)
+	return c.required(orZero(answer.LoginRegistry).Login, err)
 }
 
 // LogoutRegistry deletes the settings of an OCI registry. NOT_FOUND: there are none.
 func (c *Client) LogoutRegistry(ctx context.Context, host string) (*RegistryLogin, error) {
 	answer, err := operations.LogoutRegistry(ctx, c.once, host)
-	return required(c, orZero(answer.LogoutRegistry).Login, err)
+	return c.required(orZero(answer.LogoutRegistry).Login, err)
 }
 
 // isOfPull reports whether an error concerns a pull that continues or has failed, and not the server.

@@ -30,7 +30,7 @@ func (c *Client) Instance(ctx context.Context, id model.InstanceID) (*Instance, 
 // Instances returns a page of instances, sorted by number. A nil filter matches all.
 func (c *Client) Instances(ctx context.Context, filter *model.InstanceFilter, page model.PageInput) (*InstanceConnection, error) {
 	answer, err := operations.ListInstances(ctx, c.repeating, filter, page.First, page.After, page.OrderBy)
-	return required(c, answer.Instances, err)
+	return c.required(answer.Instances, err)
 }
 
 // AllInstances iterates over the matching instances. It ends after the first error.
@@ -61,55 +61,55 @@ func (c *Client) LaunchInstanceWithWarnings(
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.LaunchInstance(ctx, c.repeating, input)
 	launched := orZero(answer.LaunchInstance)
-	instance, err = required(c, launched.Instance, err)
+	instance, err = c.required(launched.Instance, err)
 	return instance, launched.Warnings, err
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.
 func (c *Client) StartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.StartInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.StartInstance).Instance, err)
+	return c.required(orZero(answer.StartInstance).Instance, err)
 }
 
 // StopInstance stops an instance. It keeps its id and its disk.
 func (c *Client) StopInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.StopInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.StopInstance).Instance, err)
+	return c.required(orZero(answer.StopInstance).Instance, err)
 }
 
 // RestartInstance restarts an instance with a new generation.
 func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.RestartInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.RestartInstance).Instance, err)
+	return c.required(orZero(answer.RestartInstance).Instance, err)
 }
 
 // TerminateInstance terminates an instance and deletes its disk.
 func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.TerminateInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.TerminateInstance).Instance, err)
+	return c.required(orZero(answer.TerminateInstance).Instance, err)
 }
 
 // AdoptInstance manages an UNKNOWN instance in its current state.
 func (c *Client) AdoptInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.AdoptInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.AdoptInstance).Instance, err)
+	return c.required(orZero(answer.AdoptInstance).Instance, err)
 }
 
 // LabelInstance changes labels of an instance.
 func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*Instance, error) {
 	answer, err := operations.LabelInstance(ctx, c.once, input)
-	return required(c, orZero(answer.LabelInstance).Instance, err)
+	return c.required(orZero(answer.LabelInstance).Instance, err)
 }
 
 // UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
 // fit on its node; CONFLICT: the instance belongs to an app or a job.
 func (c *Client) UpdateInstance(ctx context.Context, input model.UpdateInstanceInput) (*Instance, error) {
 	answer, err := operations.UpdateInstance(ctx, c.once, input)
-	return required(c, orZero(answer.UpdateInstance).Instance, err)
+	return c.required(orZero(answer.UpdateInstance).Instance, err)
 }
 
 // RescueInstance restarts an instance once without its init, command and services, so that its disk can be repaired.
 func (c *Client) RescueInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.RescueInstance(ctx, c.once, string(id))
-	return required(c, orZero(answer.RestartInstance).Instance, err)
+	return c.required(orZero(answer.RestartInstance).Instance, err)
 }

@@ -34,11 +34,11 @@ func (c *Client) ServerTime(ctx context.Context) (time.Time, error) {
 // machine has the name.
 func (c *Client) JoinNode(ctx context.Context, input model.JoinNodeInput) (*model.Joined, error) {
 	answer, err := operations.JoinNode(ctx, c.once, input)
-	return required(c, answer.JoinNode, err)
+	return c.required(answer.JoinNode, err)
 }
 
 // RenewCertificate returns a new certificate for the node whose key the client uses.
 func (c *Client) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
 	answer, err := operations.RenewCertificate(ctx, c.once, csr)
-	return required(c, answer.RenewCertificate, err)
+	return c.required(answer.RenewCertificate, err)
 }

@@ -28,7 +28,7 @@ func (c *Client) Whoami(ctx context.Context) (*AccessKey, error) {
 // AccessKeys returns a page of access keys, sorted by number.
 func (c *Client) AccessKeys(ctx context.Context, page model.PageInput) (*AccessKeyConnection, error) {
 	answer, err := operations.ListAccessKeys(ctx, c.repeating, page.First, page.After)
-	return required(c, answer.AccessKeys, err)
+	return c.required(answer.AccessKeys, err)
 }
 
 // AllAccessKeys iterates over the access keys. It ends after the first error.
@@ -42,25 +42,25 @@ func (c *Client) AllAccessKeys(ctx context.Context) iter.Seq2[*AccessKey, error]
 // without its text. After UNAVAILABLE, look for the key in the list.
 func (c *Client) CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*CreatedKey, error) {
 	answer, err := operations.CreateAccessKey(ctx, c.once, input)
-	return required(c, answer.CreateAccessKey, err)
+	return c.required(answer.CreateAccessKey, err)
 }
 
 // RevokeAccessKey revokes a key permanently and closes its connections.
 func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKey, error) {
 	answer, err := operations.RevokeAccessKey(ctx, c.once, string(id))
-	return required(c, orZero(answer.RevokeAccessKey).AccessKey, err)
+	return c.required(orZero(answer.RevokeAccessKey).AccessKey, err)
 }
 
 // GrantAccessKey changes the grants of a DEPLOYER key.
 func (c *Client) GrantAccessKey(ctx context.Context, in model.GrantAccessKeyInput) (*AccessKey, error) {
 	answer, err := operations.GrantAccessKey(ctx, c.once, in.ID, in.Add, in.Remove)
-	return required(c, orZero(answer.GrantAccessKey).AccessKey, err)
+	return c.required(orZero(answer.GrantAccessKey).AccessKey, err)
 }
 
 // RotateAccessKey gives a key a new secret. The old one stays valid for overlap.
 func (c *Client) RotateAccessKey(ctx context.Context, id model.KeyID, overlap time.Duration) (*RotatedKey, error) {
 	answer, err := operations.RotateAccessKey(ctx, c.once, string(id), &overlap)
-	return required(c, answer.RotateAccessKey, err)
+	return c.required(answer.RotateAccessKey, err)
 }
 
 // CreateSignIn creates a link that signs a browser in once, and returns its path on the server. It expires after ttl.
@@ -75,5 +75,5 @@ func (c *Client) CreateLongSignIn(ctx context.Context, ttl time.Duration) (*Sign
 
 func (c *Client) createSignIn(ctx context.Context, ttl time.Duration, stay bool) (*SignIn, error) {
 	answer, err := operations.CreateSignIn(ctx, c.once, ttl, stay)
-	return required(c, answer.CreateSignIn, err)
+	return c.required(answer.CreateSignIn, err)
 }

@@ -54,7 +54,7 @@ func (c *Client) readLog(ctx context.Context, what operation, o LogOptions, each
 		} else if o.Tail != nil {
 			what.variables["tail"] = *o.Tail
 		}
-		return pull(ctx, c, what, deliver)
+		return c.pull(ctx, what, deliver)
 	})
 }
 
@@ -97,7 +97,7 @@ type operation struct {
 
 // pull subscribes on a separate connection and calls each for every result. It returns nil when the subscription is
 // complete. Nothing is read while each runs.
-func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) error) error {
+func (c *Client) pull[T any](ctx context.Context, what operation, each func(*T) error) error {
 	s, err := c.open(ctx, what.beatsOf != "")
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) e
 		return err
 	}
 	for {
-		event, err := next[T](ctx, s)
+		event, err := s.nextResult[T](ctx)
 		if errors.Is(err, errComplete) {
 			return nil
 		}
@@ -129,7 +129,7 @@ func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnati
 	variables := map[string]any{"uid": uid, "incarnation": incarnation}
 	c.documents.restore(operations.AgentRequests_Operation) // the server may have been upgraded
 	what := operation{"AgentRequests", operations.AgentRequests_Operation, variables, uid}
-	err := pull(ctx, c, what, func(request *model.AgentRequest) error {
+	err := c.pull(ctx, what, func(request *model.AgentRequest) error {
 		each(*request)
 		return nil
 	})
@@ -139,6 +139,6 @@ func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnati
 // AnswerAgentRequest sends the response to such a request. wanted reports whether the requester still waited for it.
 func (c *Client) AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error) {
 	answer, err := operations.AnswerAgentRequest(ctx, c.once, input)
-	result, err := required(c, answer.AnswerAgentRequest, err)
+	result, err := c.required(answer.AnswerAgentRequest, err)
 	return orZero(result).Wanted, err
 }

@@ -23,23 +23,23 @@ func (c *Client) SetSecret(ctx context.Context, input model.SetSecretInput) (*mo
 		api = c.once
 	}
 	answer, err := operations.SetSecret(ctx, api, input)
-	return required(c, answer.SetSecret, err)
+	return c.required(answer.SetSecret, err)
 }
 
 // RemoveSecret deletes the secret [PROJECT/]NAME. CONFLICT: it is in use.
 func (c *Client) RemoveSecret(ctx context.Context, name string) (*model.Secret, error) {
 	answer, err := operations.RemoveSecret(ctx, c.once, name)
-	return required(c, orZero(answer.RemoveSecret).Secret, err)
+	return c.required(orZero(answer.RemoveSecret).Secret, err)
 }
 
 // Encryption returns the state of encryption at rest.
 func (c *Client) Encryption(ctx context.Context) (*model.Encryption, error) {
 	answer, err := operations.GetEncryption(ctx, c.repeating)
-	return required(c, answer.Encryption, err)
+	return c.required(answer.Encryption, err)
 }
 
 // EnableEncryption turns encryption at rest on, or with plan only checks. CONFLICT: a server is away or too old.
 func (c *Client) EnableEncryption(ctx context.Context, plan bool) (*model.EnableEncryptionPayload, error) {
 	answer, err := operations.EnableEncryption(ctx, c.repeating, plan)
-	return required(c, answer.EnableEncryption, err)
+	return c.required(answer.EnableEncryption, err)
 }

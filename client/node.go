@@ -29,7 +29,7 @@ func (c *Client) Node(ctx context.Context, id string) (*Node, error) {
 // Nodes returns a page of nodes, sorted by id. A nil filter matches all.
 func (c *Client) Nodes(ctx context.Context, filter *model.NodeFilter, page model.PageInput) (*NodeConnection, error) {
 	answer, err := operations.ListNodes(ctx, c.repeating, filter, page.First, page.After, page.OrderBy)
-	return required(c, answer.Nodes, err)
+	return c.required(answer.Nodes, err)
 }
 
 // AllNodes iterates over the matching nodes. It ends after the first error.
@@ -42,26 +42,26 @@ func (c *Client) AllNodes(ctx context.Context, filter *model.NodeFilter) iter.Se
 // CordonNode stops placing new instances on a node (id or uid). reason is recorded in the change log.
 func (c *Client) CordonNode(ctx context.Context, id, reason string) (*Node, error) {
 	answer, err := operations.CordonNode(ctx, c.once, id, reason)
-	return required(c, orZero(answer.CordonNode).Node, err)
+	return c.required(orZero(answer.CordonNode).Node, err)
 }
 
 // DrainNode cordons a node and waits for its instances to end. At the deadline, the rest is stopped. UncordonNode
 // cancels it.
 func (c *Client) DrainNode(ctx context.Context, input model.DrainNodeInput) (*Node, error) {
 	answer, err := operations.DrainNode(ctx, c.once, input)
-	return required(c, orZero(answer.DrainNode).Node, err)
+	return c.required(orZero(answer.DrainNode).Node, err)
 }
 
 // LabelNode changes the labels of a node (id or uid).
 func (c *Client) LabelNode(ctx context.Context, input model.LabelInput) (*Node, error) {
 	answer, err := operations.LabelNode(ctx, c.once, input)
-	return required(c, orZero(answer.LabelNode).Node, err)
+	return c.required(orZero(answer.LabelNode).Node, err)
 }
 
 // UncordonNode allows new instances on a node (id or uid) again.
 func (c *Client) UncordonNode(ctx context.Context, id string) (*Node, error) {
 	answer, err := operations.UncordonNode(ctx, c.once, id)
-	return required(c, orZero(answer.UncordonNode).Node, err)
+	return c.required(orZero(answer.UncordonNode).Node, err)
 }
 
 // RemoveNode removes a node (id or uid) from the cluster and returns its last state. If the node has volumes or
@@ -72,7 +72,7 @@ func (c *Client) RemoveNode(ctx context.Context, id string, acknowledge ...strin
 
 func (c *Client) removeNode(ctx context.Context, id string, acknowledge []string, moveReplicas bool) (*Node, error) {
 	answer, err := operations.RemoveNode(ctx, c.once, id, acknowledge, moveReplicas)
-	return required(c, orZero(answer.RemoveNode).Node, err)
+	return c.required(orZero(answer.RemoveNode).Node, err)
 }
 
 // ForgetNode deletes a node that is lost or was removed (uid or id), with its keys and instances, and returns its last
@@ -80,7 +80,7 @@ func (c *Client) removeNode(ctx context.Context, id string, acknowledge []string
 // sends heartbeats. Unless the node was pruned or removed, acknowledge is that of [Client.RemoveNode].
 func (c *Client) ForgetNode(ctx context.Context, id string, acknowledge ...string) (*Node, error) {
 	answer, err := operations.ForgetNode(ctx, c.once, id, acknowledge)
-	forgotten, err := required(c, answer.ForgetNode, err)
+	forgotten, err := c.required(answer.ForgetNode, err)
 	return orZero(forgotten).Node, err
 }
 

@@ -33,31 +33,31 @@ func (c *Client) AllProjects(ctx context.Context) iter.Seq2[*Project, error] {
 // CloseProject closes a project. It returns CONFLICT if the node of one of its instances has no filter.
 func (c *Client) CloseProject(ctx context.Context, name string) (*Project, error) {
 	answer, err := operations.CloseProject(ctx, c.once, name)
-	return required(c, orZero(answer.CloseProject).Project, err)
+	return c.required(orZero(answer.CloseProject).Project, err)
 }
 
 // OpenProject lets every instance connect to a project.
 func (c *Client) OpenProject(ctx context.Context, name string) (*Project, error) {
 	answer, err := operations.OpenProject(ctx, c.once, name)
-	return required(c, orZero(answer.OpenProject).Project, err)
+	return c.required(orZero(answer.OpenProject).Project, err)
 }
 
 // IsolateProject isolates a project, or ends its isolation. It returns CONFLICT if the project has apps or instances.
 func (c *Client) IsolateProject(ctx context.Context, name string, isolated bool) (*Project, error) {
 	answer, err := operations.IsolateProject(ctx, c.once, name, isolated)
-	return required(c, orZero(answer.IsolateProject).Project, err)
+	return c.required(orZero(answer.IsolateProject).Project, err)
 }
 
 // AllowProject changes who may connect to a project while it is closed.
 func (c *Client) AllowProject(ctx context.Context, input model.AllowProjectInput) (*Project, error) {
 	answer, err := operations.AllowProject(ctx, c.once, input)
-	return required(c, orZero(answer.AllowProject).Project, err)
+	return c.required(orZero(answer.AllowProject).Project, err)
 }
 
 // Reach follows a TCP connection from an app, a service or an instance to HOST[:PORT], up to the first broken link.
 func (c *Client) Reach(ctx context.Context, from, to string) (*model.Reach, error) {
 	answer, err := operations.Reach(ctx, c.repeating, from, to)
-	return required(c, answer.Reach, err)
+	return c.required(answer.Reach, err)
 }
 
 // LookUpName returns what Docker Compose would call by a name, and the apps of any project that the name may mean.

@@ -13,7 +13,7 @@ import (
 // PlanProjectCopy returns what CopyProject would do.
 func (c *Client) PlanProjectCopy(ctx context.Context, input model.CopyProjectInput) (*model.CopyPlan, error) {
 	answer, err := operations.PlanProjectCopy(ctx, c.repeating, input)
-	return required(c, answer.PlanProjectCopy, err)
+	return c.required(answer.PlanProjectCopy, err)
 }
 
 // CopyProject creates an isolated copy of a project, and returns while its volumes are restored. ApplyProject updates a
@@ -21,7 +21,7 @@ func (c *Client) PlanProjectCopy(ctx context.Context, input model.CopyProjectInp
 func (c *Client) CopyProject(ctx context.Context, input model.CopyProjectInput) (*model.CopyPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.CopyProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.CopyProject).Plan, err)
+	return c.required(orZero(answer.CopyProject).Plan, err)
 }
 
 // WaitForCopy returns a copy once it has started or failed, or nil once the key sees none. WaitForProject then

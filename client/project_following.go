@@ -18,13 +18,13 @@ func (c *Client) ProjectFollowing(ctx context.Context, name string) (*model.Proj
 // CONFLICT: it is a copy, runs no image from a tag, or cannot be backed up.
 func (c *Client) FollowProject(ctx context.Context, input model.FollowProjectInput) (*model.ProjectFollowing, error) {
 	answer, err := operations.FollowProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.FollowProject).Following, err)
+	return c.required(orZero(answer.FollowProject).Following, err)
 }
 
 // UnfollowProject ends the schedule of FollowProject, and a look that is under way.
 func (c *Client) UnfollowProject(ctx context.Context, name string) (*model.ProjectFollowing, error) {
 	answer, err := operations.UnfollowProject(ctx, c.repeating, model.UnfollowProjectInput{Name: name})
-	return required(c, orZero(answer.UnfollowProject).Following, err)
+	return c.required(orZero(answer.UnfollowProject).Following, err)
 }
 
 // CheckProjectTags begins one look for moved image tags. It has ended when ProjectFollowing is idle again.
@@ -32,5 +32,5 @@ func (c *Client) CheckProjectTags(
 	ctx context.Context, input model.CheckProjectTagsInput,
 ) (*model.ProjectFollowing, error) {
 	answer, err := operations.CheckProjectTags(ctx, c.repeating, input)
-	return required(c, orZero(answer.CheckProjectTags).Following, err)
+	return c.required(orZero(answer.CheckProjectTags).Following, err)
 }

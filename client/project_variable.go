@@ -12,7 +12,7 @@ import (
 // ProjectVariables returns the variables that the server stores for a project, without their values.
 func (c *Client) ProjectVariables(ctx context.Context, project string) (*model.ProjectVariables, error) {
 	answer, err := operations.ListProjectVariables(ctx, c.repeating, project)
-	return required(c, answer.ProjectVariables, err)
+	return c.required(answer.ProjectVariables, err)
 }
 
 // DifferingProjectVariables returns the sorted names of those variables that the server stores with another value. It
@@ -36,7 +36,7 @@ func (c *Client) SetProjectVariables(
 		api = c.once
 	}
 	answer, err := operations.SetProjectVariables(ctx, api, input)
-	return required(c, answer.SetProjectVariables, err)
+	return c.required(answer.SetProjectVariables, err)
 }
 
 // ApplyProjectVariables makes a version with the live files of a project and the present values of its variables. For
@@ -46,5 +46,5 @@ func (c *Client) ApplyProjectVariables(
 ) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.ApplyProjectVariables(ctx, c.repeating, input)
-	return required(c, orZero(answer.ApplyProjectVariables).Plan, err)
+	return c.required(orZero(answer.ApplyProjectVariables).Plan, err)
 }

@@ -16,7 +16,7 @@ func (c *Client) PlanProject(
 	ctx context.Context, input model.ApplyProjectInput, image model.PlanImage,
 ) (*model.ProjectPlan, error) {
 	answer, err := operations.PlanProject(ctx, c.repeating, input, image)
-	return required(c, answer.PlanProject, err)
+	return c.required(answer.PlanProject, err)
 }
 
 // ApplyProject deploys all apps of a project in one commit, and returns while they are rolled out. For retries, see
@@ -24,7 +24,7 @@ func (c *Client) PlanProject(
 func (c *Client) ApplyProject(ctx context.Context, input model.ApplyProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.ApplyProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.ApplyProject).Plan, err)
+	return c.required(orZero(answer.ApplyProject).Plan, err)
 }
 
 // PlanProjectRollback returns what RollbackProject would do.
@@ -32,20 +32,20 @@ func (c *Client) PlanProjectRollback(
 	ctx context.Context, input model.RollbackProjectInput,
 ) (*model.ProjectPlan, error) {
 	answer, err := operations.PlanProjectRollback(ctx, c.repeating, input)
-	return required(c, answer.PlanProjectRollback, err)
+	return c.required(answer.PlanProjectRollback, err)
 }
 
 // RollbackProject restores an earlier version of a project as a new version. For retries, see ApplyProject.
 func (c *Client) RollbackProject(ctx context.Context, input model.RollbackProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.RollbackProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.RollbackProject).Plan, err)
+	return c.required(orZero(answer.RollbackProject).Plan, err)
 }
 
 // PlanProjectRemoval returns what RemoveProject would do.
 func (c *Client) PlanProjectRemoval(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
 	answer, err := operations.PlanProjectRemoval(ctx, c.repeating, input)
-	return required(c, answer.PlanProjectRemoval, err)
+	return c.required(answer.PlanProjectRemoval, err)
 }
 
 // RemoveProject begins to remove the apps that were applied with a project. For retries, see ApplyProject. NOT_FOUND:
@@ -53,7 +53,7 @@ func (c *Client) PlanProjectRemoval(ctx context.Context, input model.RemoveProje
 func (c *Client) RemoveProject(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.RemoveProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.RemoveProject).Plan, err)
+	return c.required(orZero(answer.RemoveProject).Plan, err)
 }
 
 // ProjectVersions returns the retained versions of a project, newest first.

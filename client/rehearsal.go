@@ -16,13 +16,13 @@ const noRehearsal = "there is no rehearsal %q"
 func (c *Client) RehearseProject(ctx context.Context, input model.RehearseProjectInput) (*model.Rehearsal, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.RehearseProject(ctx, c.repeating, input)
-	return required(c, orZero(answer.RehearseProject).Rehearsal, err)
+	return c.required(orZero(answer.RehearseProject).Rehearsal, err)
 }
 
 // CancelRehearsal ends a rehearsal without an update. CONFLICT: it has updated the original.
 func (c *Client) CancelRehearsal(ctx context.Context, id string) (*model.Rehearsal, error) {
 	answer, err := operations.CancelRehearsal(ctx, c.repeating, id)
-	return required(c, orZero(answer.CancelRehearsal).Rehearsal, err)
+	return c.required(orZero(answer.CancelRehearsal).Rehearsal, err)
 }
 
 // Rehearsal returns a rehearsal, or NOT_FOUND.

@@ -20,7 +20,7 @@ const (
 )
 
 // resend calls send with the content of body. With several servers, it does so again if the leader is lost meanwhile.
-func resend[T any](ctx context.Context, c *Client, body io.Reader, send func(io.Reader) (*T, error)) (*T, error) {
+func (c *Client) resend[T any](ctx context.Context, body io.Reader, send func(io.Reader) (*T, error)) (*T, error) {
 	if c.options.Tries == 1 || !c.hasSeveralServers(ctx) {
 		return send(body)
 	}

@@ -29,5 +29,5 @@ func (c *Client) ServiceGroups(
 	}
 	answer, err := operations.ListServiceGroups(ctx, c.repeating,
 		filter, uptime.Days, uptime.Details, page.First, page.After)
-	return required(c, answer.ServiceGroups, err)
+	return c.required(answer.ServiceGroups, err)
 }

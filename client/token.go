@@ -23,11 +23,11 @@ func (c *Client) JoinTokens(ctx context.Context) ([]JoinToken, error) {
 // CreateJoinToken creates a token with which machines can join as nodes.
 func (c *Client) CreateJoinToken(ctx context.Context, input model.CreateJoinTokenInput) (*CreatedToken, error) {
 	answer, err := operations.CreateJoinToken(ctx, c.once, input)
-	return required(c, answer.CreateJoinToken, err)
+	return c.required(answer.CreateJoinToken, err)
 }
 
 // RevokeJoinToken revokes a token and returns its last state. Nodes that joined with it stay.
 func (c *Client) RevokeJoinToken(ctx context.Context, id model.TokenID) (*JoinToken, error) {
 	answer, err := operations.RevokeJoinToken(ctx, c.once, string(id))
-	return required(c, orZero(answer.RevokeJoinToken).JoinToken, err)
+	return c.required(orZero(answer.RevokeJoinToken).JoinToken, err)
 }

@@ -45,7 +45,7 @@ func (c *Client) UploadMountedFile(ctx context.Context, body io.Reader, size int
 
 // putFile sends a file to a route, and verifies the checksum in the answer.
 func (c *Client) putFile(ctx context.Context, body io.Reader, size int64, route ...string) (*model.Upload, error) {
-	return resend(ctx, c, body, func(body io.Reader) (*model.Upload, error) {
+	return c.resend(ctx, body, func(body io.Reader) (*model.Upload, error) {
 		return c.putFileOnce(ctx, body, size, route)
 	})
 }

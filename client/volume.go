@@ -20,7 +20,7 @@ type (
 // node.
 func (c *Client) Volumes(ctx context.Context, node *string, page model.PageInput) (*VolumeConnection, error) {
 	answer, err := operations.ListVolumes(ctx, c.repeating, node, page.First, page.After)
-	return required(c, answer.Volumes, err)
+	return c.required(answer.Volumes, err)
 }
 
 // AllVolumes iterates over the volumes of one node, or of all nodes if node is nil. It ends after the first error.
@@ -43,13 +43,13 @@ func (c *Client) ForceRemoveVolume(ctx context.Context, name string, node *strin
 
 func (c *Client) removeVolume(ctx context.Context, name string, node *string, force bool) (*Volume, error) {
 	answer, err := operations.RemoveVolume(ctx, c.once, name, node, force)
-	return required(c, orZero(answer.RemoveVolume).Volume, err)
+	return c.required(orZero(answer.RemoveVolume).Volume, err)
 }
 
 // AcceptVolume makes the directory that is in the place of a volume the volume. CONFLICT: the volume is not REPLACED.
 func (c *Client) AcceptVolume(ctx context.Context, input model.AcceptVolumeInput) (*Volume, error) {
 	answer, err := operations.AcceptVolume(ctx, c.once, input)
-	return required(c, orZero(answer.AcceptVolume).Volume, err)
+	return c.required(orZero(answer.AcceptVolume).Volume, err)
 }
 
 // InstanceWarnings returns a warning for each volume of an app to which an instance outside of apps can write.
@@ -61,7 +61,7 @@ func (c *Client) InstanceWarnings(ctx context.Context, id model.InstanceID) ([]m
 // CreateVolume creates an empty volume, which gets its node at the first use. An existing one is returned unchanged.
 func (c *Client) CreateVolume(ctx context.Context, name string) (*Volume, error) {
 	answer, err := operations.CreateVolume(ctx, c.repeating, name)
-	return required(c, orZero(answer.CreateVolume).Volume, err)
+	return c.required(orZero(answer.CreateVolume).Volume, err)
 }
 
 // FillManifest returns the manifest with which an app fills a volume. It is empty if there is none.
@@ -80,5 +80,5 @@ func (c *Client) FillConflicts(ctx context.Context, check model.FillCheck) ([]st
 // FillState returns what a plan of the next fill of a volume needs.
 func (c *Client) FillState(ctx context.Context, volume string, question []byte) (*model.FillState, error) {
 	answer, err := operations.ReadFillState(ctx, c.repeating, volume, &question)
-	return required(c, answer.FillState, err)
+	return c.required(answer.FillState, err)
 }

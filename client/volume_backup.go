@@ -76,14 +76,14 @@ func (c *Client) ScheduleVolumeBackups(
 // CONFLICT: the server has another key, and replace is not set.
 func (c *Client) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, error) {
 	answer, err := operations.SetVolumeBackupKey(ctx, c.once, key, replace)
-	stored, err := required(c, orZero(answer.SetVolumeBackupKey).Key, err)
+	stored, err := c.required(orZero(answer.SetVolumeBackupKey).Key, err)
 	return *orZero(stored), err
 }
 
 // RevealVolumeBackupKey returns the key of volume backups. reason is recorded in the audit.
 func (c *Client) RevealVolumeBackupKey(ctx context.Context, reason string) (string, error) {
 	answer, err := operations.RevealVolumeBackupKey(ctx, c.once, reason)
-	stored, err := required(c, orZero(answer.RevealVolumeBackupKey).Key, err)
+	stored, err := c.required(orZero(answer.RevealVolumeBackupKey).Key, err)
 	return *orZero(stored), err
 }
 

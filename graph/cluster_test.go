@@ -97,8 +97,7 @@ func (c *cluster) runFor(t *testing.T, duration time.Duration) {
 		for _, node := range c.nodes {
 			c.sendReports(t, node)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 	}
 }
 

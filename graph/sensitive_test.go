@@ -33,7 +33,7 @@ func TestSensitive_AViewerFindsNoPassword(t *testing.T) {
 
 		c.caller = model.Principal{Name: "operator", Role: model.Operator}
 		found := passwordsIn(readEverything(t, c, start, middle))
-		for _, place := range strings.Fields(`afterBackup beforeBackup beforeDeploy check command download entrypoint
+		for place := range strings.FieldsSeq(`afterBackup beforeBackup beforeDeploy check command download entrypoint
 			externalBody externalHeader externalQuery imageCommand imageEntrypoint instanceCommand instanceEntrypoint
 			job postStart preStop query service`) {
 			if !slices.Contains(found, "hunter2-old-"+place) {

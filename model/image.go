@@ -88,14 +88,14 @@ func (n *Node) HasImage(name, digest string) bool {
 
 // checkImageRef accepts the results of ImageRef.
 func checkImageRef(field, s string) error {
-	at := strings.LastIndexByte(s, '@')
-	if at < 0 {
+	name, digest, hasDigest := strings.CutLast(s, "@")
+	if !hasDigest {
 		return CheckName(field, s)
 	}
-	if digest := s[at+1:]; len(digest) != shortDigest || strings.Trim(digest, "0123456789abcdef") != "" {
+	if len(digest) != shortDigest || strings.Trim(digest, "0123456789abcdef") != "" {
 		return InvalidField(field, "%.100q has no digest of %d hex digits after the @", s, shortDigest)
 	}
-	return CheckImageName(field, s[:at])
+	return CheckImageName(field, name)
 }
 
 // ImageEdge is an image with its cursor.

@@ -46,7 +46,7 @@ func TestRegistration_Validate(t *testing.T) {
 		{"annotations.a", func(r *model.Registration) { r.Annotations = model.Map{"a": "\x00"} }},
 		{"annotations", func(r *model.Registration) {
 			r.Annotations = model.Map{}
-			for _, k := range strings.Split("abcdefghi", "") {
+			for k := range strings.SplitSeq("abcdefghi", "") {
 				r.Annotations[k] = strings.Repeat("x", model.MaxMapValueBytes)
 			}
 		}},

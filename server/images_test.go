@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -70,9 +71,7 @@ func TestServer_ImportRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			request.Host = c.host
-			for key, value := range c.header {
-				request.Header[key] = value
-			}
+			maps.Copy(request.Header, c.header)
 			response, err := http.DefaultClient.Do(request)
 			if err != nil {
 				t.Fatal(err)

@@ -70,7 +70,7 @@ func (w *accessCluster) rootFields(kind string) []string {
 func (w *accessCluster) check(t *testing.T, kind, name string, r rule) {
 	defer func(before *testing.T) { w.t = before }(w.t)
 	w.t = t
-	for _, caller := range strings.Split(everybody, "") {
+	for caller := range strings.SplitSeq(everybody, "") {
 		open := strings.Contains(r.open, caller)
 		got := w.outcome(kind, name, caller, r.own(w))
 		if r.absent && (got == null || got == "NOT_FOUND") {

@@ -173,8 +173,7 @@ func TestChecker_SlotsLimitConcurrentRuns(t *testing.T) {
 			t.Errorf("%d commands have started with one slot, want 1", got)
 		}
 
-		time.Sleep(timeout)
-		synctest.Wait()
+		synctest.Sleep(timeout)
 		if got := started.Load(); got != 2 {
 			t.Errorf("%d commands have started after the first has timed out, want 2", got)
 		}

@@ -109,8 +109,7 @@ func TestDriver_EndsByItselfAndTells(t *testing.T) {
 		for k := range machines {
 			launch(t, d, spec(fmt.Sprint("c-i-", k), 1))
 		}
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		mu.Lock()
 		n := len(told)
 		mu.Unlock()

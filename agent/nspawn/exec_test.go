@@ -203,7 +203,7 @@ func helperOf(t *testing.T) int {
 	paths, _ := filepath.Glob("/proc/self/task/*/children")
 	for _, path := range paths {
 		text, _ := os.ReadFile(path)
-		for _, child := range strings.Fields(string(text)) {
+		for child := range strings.FieldsSeq(string(text)) {
 			line, _ := os.ReadFile("/proc/" + child + "/cmdline")
 			if strings.Contains(string(line), "\x00shim\x00exec\x00") {
 				pid, _ := strconv.Atoi(child)

@@ -71,7 +71,7 @@ func (form linkForm) entriesAt(at string) []ocitest.Entry {
 // reservedPathRows have a link at each path that systemd-nspawn or muster uses.
 func reservedPathRows(outside string) map[string]linkRow {
 	rows := map[string]linkRow{}
-	for _, at := range strings.Fields("/run /dev /proc /sys /etc /usr /tmp /run/host /run/muster-init /run/muster-tools") {
+	for at := range strings.FieldsSeq("/run /dev /proc /sys /etc /usr /tmp /run/host /run/muster-init /run/muster-tools") {
 		for name, form := range linkForms(at, outside) {
 			row := linkRow{
 				entries: form.entriesAt(at),

@@ -38,7 +38,7 @@ func (d *Driver) ProcessEnv(ctx context.Context, ref driver.ProcessRef) (map[str
 		return nil, gone
 	}
 	env := map[string]string{}
-	for _, variable := range strings.Split(string(text), "\x00") {
+	for variable := range strings.SplitSeq(string(text), "\x00") {
 		if name, value, ok := strings.Cut(variable, "="); ok {
 			env[name] = value
 		}

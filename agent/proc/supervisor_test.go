@@ -296,7 +296,7 @@ func TestSupervisor_TriesAgain(t *testing.T) {
 func TestSupervisor_ManyAtOnce(t *testing.T) {
 	play(t, func(t *testing.T, s *supervisedHost) {
 		s.supervise(t, func(p *proc.Supervisor) {
-			for _, name := range strings.Fields("a b c d e f g h") {
+			for name := range strings.FieldsSeq("a b c d e f g h") {
 				want := spec(1, "idle")
 				want.Name = name
 				p.Keep(want)

@@ -31,7 +31,7 @@ const notDebian = "PACKAGE_TOOL="
 func setUp(t *testing.T, what string, env string) (said, calls string, err error) {
 	t.Helper()
 	dir, bin := t.TempDir(), t.TempDir()
-	for _, name := range strings.Fields(needed) {
+	for name := range strings.FieldsSeq(needed) {
 		path, err := exec.LookPath(name)
 		if err == nil {
 			err = os.Symlink(path, filepath.Join(bin, name))

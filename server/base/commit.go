@@ -49,7 +49,7 @@ func (r *Core) Mutate(ctx context.Context, m state.Mutation) (int64, error) {
 
 // MutateObject is Mutate for a mutation that returns its object. After an error it returns no object, because the
 // mutation may still be running if the caller has stopped waiting.
-func MutateObject[T any](ctx context.Context, r *Core, m func(View, *Writes) (*T, error)) (*T, int64, error) {
+func (r *Core) MutateObject[T any](ctx context.Context, m func(View, *Writes) (*T, error)) (*T, int64, error) {
 	var object *T
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
 		object, err = m(v, w)

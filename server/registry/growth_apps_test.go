@@ -81,8 +81,7 @@ func (e *largeCluster) settle(err error) error {
 				e.exchange(a)
 			}
 		}
-		time.Sleep(100 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(100 * time.Millisecond)
 	}
 	return err
 }

@@ -50,8 +50,7 @@ func TestGrowth_WaitingTTLChecksAreNotVisited(t *testing.T) {
 		}
 		wait := func() { time.Sleep(2 * time.Second) }
 		rowsOf := func(work func()) int64 {
-			time.Sleep(5 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(5 * time.Second)
 			before := rows.Load()
 			work()
 			synctest.Wait()

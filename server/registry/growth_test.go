@@ -127,8 +127,7 @@ func costs(t *testing.T, cluster sizedCluster, size int, times int64) map[string
 					if err := operations[name](); err != nil {
 						t.Fatal(name, err)
 					}
-					time.Sleep(50 * time.Millisecond)
-					synctest.Wait()
+					synctest.Sleep(50 * time.Millisecond)
 				}
 			}
 			repeat(2)

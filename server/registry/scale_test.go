@@ -44,8 +44,7 @@ func rowsRead(t *testing.T, nodes int) map[string]int64 {
 			synctest.Wait()
 			read[calls[k]] = rows.Load() - before
 		}
-		time.Sleep(2*time.Minute + 5500*time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(2*time.Minute + 5500*time.Millisecond)
 		if w.View().LiveNode("node-1").Status == model.Healthy {
 			t.Fatal("a silent node is healthy")
 		}
@@ -87,8 +86,7 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 			time.Sleep(time.Until(time.Now().Truncate(10 * time.Second).Add(12 * time.Second)))
 			before := rows.Load()
 			h.ReportStatus(t, model.Running, fixture.ServiceReport(h.Service("svc-7"), model.ServiceRunning, step.health))
-			time.Sleep(5 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(5 * time.Second)
 			read[step.name] = rows.Load() - before
 			if got := w.View().HasEntries("svc-7"); got != (step.health == model.HealthOK) {
 				t.Errorf("%s is published: %t", step.name, got)
@@ -122,11 +120,9 @@ func TestScale_ASweepReadsNoInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
 		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.BigNetwork(), Opened: func(r *registry.Registry) { fixture.CountRows(r, &rows) }})
-		time.Sleep(5500 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(5500 * time.Millisecond)
 		before := rows.Load()
-		time.Sleep(base.DefaultSweepInterval)
-		synctest.Wait()
+		synctest.Sleep(base.DefaultSweepInterval)
 		if read := rows.Load() - before; read < nodes || read > 10*nodes {
 			t.Errorf("a sweep reads %d rows among %d nodes and %d instances", read, nodes, instances)
 		}

@@ -74,8 +74,8 @@ func fillAll(v reflect.Value, text string, r *rand.Rand) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(key, value)
 	case v.Kind() == reflect.Struct:
-		for k := range v.NumField() {
-			fillAll(v.Field(k), text, r)
+		for _, field := range v.Fields() {
+			fillAll(field, text, r)
 		}
 	}
 }

@@ -15,18 +15,18 @@ import (
 // SaveLastSeen stores when nodes were last seen, with one statement. It causes no revision. Unknown nodes are ignored.
 func (s *Store) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {
 	const update = "UPDATE nodes SET last_seen = seen.value FROM json_each(?) AS seen WHERE uid = seen.key"
-	return s.refused("save when nodes were last seen", saveTimes(ctx, s, update, seen))
+	return s.refused("save when nodes were last seen", s.saveTimes(ctx, update, seen))
 }
 
 // SaveLastUsed stores when keys were last used, with one statement. It causes no revision. Unknown keys are ignored.
 func (s *Store) SaveLastUsed(ctx context.Context, used map[model.KeyID]time.Time) error {
 	const update = `UPDATE access_keys SET last_used_at = used.value FROM json_each(?) AS used
 		WHERE access_keys.id = used.key`
-	return s.refused("save when keys were last used", saveTimes(ctx, s, update, used))
+	return s.refused("save when keys were last used", s.saveTimes(ctx, update, used))
 }
 
 // saveTimes runs a statement whose only argument is a JSON object with the times.
-func saveTimes[K ~string](ctx context.Context, s *Store, update string, times map[K]time.Time) error {
+func (s *Store) saveTimes[K ~string](ctx context.Context, update string, times map[K]time.Time) error {
 	if len(times) == 0 {
 		return nil
 	}

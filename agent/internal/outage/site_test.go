@@ -218,8 +218,7 @@ func (s *site) run(phases ...phase) string {
 			if second%s.every == 0 {
 				s.sendRound(p.requests)
 			}
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			fault := s.Check(time.Now(), s.listReplicas)
 			synctest.Wait()
 			text := string(fault.Cause)

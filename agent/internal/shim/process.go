@@ -95,7 +95,7 @@ func (p Process) Children() ([]Process, error) {
 		return nil, err
 	}
 	var all []Process
-	for _, field := range strings.Fields(string(text)) {
+	for field := range strings.FieldsSeq(string(text)) {
 		pid, err := strconv.Atoi(field)
 		if err != nil {
 			return nil, err

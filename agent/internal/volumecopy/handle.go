@@ -42,11 +42,11 @@ func (h handle) visit(path string, use func(handle) error) error {
 
 // visitParent calls use with the directory and the last name of a path below h.
 func (h handle) visitParent(path string, use func(dir int, name string) error) error {
-	k := strings.LastIndexByte(path, '/')
-	if k < 0 {
+	parent, name, hasParent := strings.CutLast(path, "/")
+	if !hasParent {
 		return use(int(h), path)
 	}
-	return h.visit(path[:k], func(dir handle) error { return use(int(dir), path[k+1:]) })
+	return h.visit(parent, func(dir handle) error { return use(int(dir), name) })
 }
 
 // visitContent calls use with the open regular file at a path below h. A file of another type counts as gone.

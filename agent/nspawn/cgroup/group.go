@@ -78,7 +78,7 @@ func (g Group) delegate() error {
 		return err
 	}
 	dir := g.Base
-	for _, part := range strings.Split(rel, string(filepath.Separator)) {
+	for part := range strings.SplitSeq(rel, string(filepath.Separator)) {
 		err := cgroupfs.Write(filepath.Join(dir, "cgroup.subtree_control"), "+"+strings.Join(controllers(), " +"))
 		if errors.Is(err, unix.EBUSY) {
 			return fmt.Errorf("cgroup %s contains processes, so its controllers cannot be delegated: "+

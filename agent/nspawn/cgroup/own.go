@@ -87,7 +87,7 @@ func locate(proc string) (*Own, error) {
 		if len(fields) != 3 {
 			continue
 		}
-		for _, controller := range strings.Split(fields[1], ",") {
+		for controller := range strings.SplitSeq(fields[1], ",") {
 			if point, ok := own.points[controller]; ok {
 				own.dirs[controller] = point.dir(fields[2])
 			}
@@ -167,7 +167,7 @@ func (o *Own) MakeRoom() error {
 	if err != nil {
 		return fmt.Errorf("read the processes of the agent's cgroup: %w", err)
 	}
-	for _, pid := range strings.Fields(string(text)) {
+	for pid := range strings.FieldsSeq(string(text)) {
 		if pid != self {
 			return model.Errorf(model.Unavailable, "the agent's cgroup %s has other processes too, such as %s, so its controllers cannot be delegated: run the agent as a separate unit with Delegate=yes", dir, pid)
 		}
@@ -211,7 +211,7 @@ func mountPoints(mounts []*mounttable.Mount) map[string]mountPoint {
 		case "cgroup2":
 			note(unified, point)
 		case "cgroup":
-			for _, option := range strings.Split(m.VFSOptions, ",") {
+			for option := range strings.SplitSeq(m.VFSOptions, ",") {
 				if slices.Contains(controllers(), option) || option == "name=systemd" {
 					note(option, point)
 				}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -51,9 +52,7 @@ func run(env map[string]string, args ...string) (code int, out, said string) {
 
 func refusal(e model.Error) any {
 	extensions := map[string]any{"code": e.Code}
-	for key, value := range e.Details {
-		extensions[key] = value
-	}
+	maps.Copy(extensions, e.Details)
 	return map[string]any{"errors": []any{map[string]any{"message": e.Message, "extensions": extensions}}}
 }
 

@@ -3,6 +3,7 @@ package cli_test
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -33,9 +34,7 @@ func sent(t *testing.T, env map[string]string, stdin string, args ...string) (in
 	}))
 	defer s.Close()
 	all := map[string]string{"MUSTER_SERVER": s.URL, "MUSTER_KEY": someKey}
-	for k, v := range env {
-		all[k] = v
-	}
+	maps.Copy(all, env)
 	var stdout, stderr strings.Builder
 	code := cli.Main(t.Context(), args, cli.Std{
 		Program: "muster", In: strings.NewReader(stdin), Out: &stdout, Err: &stderr,

@@ -54,8 +54,7 @@ func renderFromStream(t *testing.T, entries ...*client.Entry) runningRender {
 	k.source.set(entries...)
 	k.source.events = make(chan client.Event)
 	running := startRender(t, k, streamSource{k.source})
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 	return running
 }
 

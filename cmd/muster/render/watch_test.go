@@ -56,20 +56,17 @@ func TestRun_FollowsAfterAQuietWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k.source.set(entries(3)...)
 		defer k.following()()
-		time.Sleep(render.DefaultQuiet + time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(render.DefaultQuiet + time.Millisecond)
 		if k.reloads() != 1 || strings.Count(k.read(), "\n") != 3 {
 			t.Fatalf("%d reloads, %s", k.reloads(), k.read())
 		}
 		time.Sleep(time.Second)
 		k.source.events <- removed(entry(2))
-		time.Sleep(render.DefaultQuiet - time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(render.DefaultQuiet - time.Millisecond)
 		if k.reloads() != 1 {
 			t.Error("it did not wait for the quiet window")
 		}
-		time.Sleep(2 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Millisecond)
 		if k.reloads() != 2 || k.read() != "10.0.0.1:8080\n10.0.0.3:8080\n" {
 			t.Errorf("%d reloads, %s", k.reloads(), k.read())
 		}
@@ -88,8 +85,7 @@ func TestRun_ALostWatchShowsInTheMetrics(t *testing.T) {
 		}
 		k.source.set(entries(3)...)
 		defer k.following()()
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		wantFailing("at first", "0")
 		k.source.hooks.OnDisconnect(errors.New("lost"), time.Second)
 		wantFailing("without a connection", "1")
@@ -105,8 +101,7 @@ func TestRun_KeepsASecondBetweenReloads(t *testing.T) {
 		time.Sleep(render.DefaultQuiet + time.Millisecond)
 		k.source.events <- registered(entry(1))
 		for before, pause := range []time.Duration{990 * time.Millisecond, 20 * time.Millisecond} {
-			time.Sleep(pause)
-			synctest.Wait()
+			synctest.Sleep(pause)
 			if got := k.reloads(); got != before+1 {
 				t.Errorf("%d reloads, want %d", got, before+1)
 			}
@@ -123,8 +118,7 @@ func TestRun_200ChangesInASecondAreOneReload(t *testing.T) {
 			k.source.events <- registered(entry(n + 1))
 			time.Sleep(5 * time.Millisecond)
 		}
-		time.Sleep(render.DefaultQuiet)
-		synctest.Wait()
+		synctest.Sleep(render.DefaultQuiet)
 		if k.reloads() != 2 || strings.Count(k.read(), "\n") != 200 { // the first was the empty file
 			t.Errorf("%d reloads, %d lines", k.reloads(), strings.Count(k.read(), "\n"))
 		}
@@ -155,22 +149,19 @@ func TestRun_TriesAgainWhatFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k.source.set(entries(1)...)
 		defer k.following()()
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if err := os.WriteFile(closed, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		k.source.events <- registered(entry(2))
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if k.reloads() != 1 || k.read() != "10.0.0.1:8080\n" {
 			t.Fatalf("%d reloads, %s", k.reloads(), k.read())
 		}
 		if err := os.Remove(closed); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		if k.reloads() != 2 || k.read() != "10.0.0.1:8080\n10.0.0.2:8080\n" {
 			t.Errorf("%d reloads, %s", k.reloads(), k.read())
 		}
@@ -190,13 +181,11 @@ func TestRun_ReloadsWithinSecondsAfterALongOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k.source.set(entries(1)...)
 				defer k.following()()
-				time.Sleep(40 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(40 * time.Second)
 				if err := os.WriteFile(up, nil, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(2 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(2 * time.Second)
 				if got := k.read(); got != "10.0.0.1:8080\n" {
 					t.Errorf("the file has %q", got)
 				}
@@ -214,15 +203,13 @@ func TestRun_GuardHoldsUntilEnoughAreBack(t *testing.T) {
 		for n := range 4 {
 			k.source.events <- removed(entry(n + 1))
 		}
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if k.reloads() != 1 || strings.Count(k.read(), "\n") != 4 {
 			t.Fatalf("%d reloads, %s", k.reloads(), k.read())
 		}
 		k.source.events <- registered(entry(7))
 		k.source.events <- registered(entry(8))
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if k.reloads() != 2 || k.read() != "10.0.0.7:8080\n10.0.0.8:8080\n" {
 			t.Errorf("%d reloads, %s", k.reloads(), k.read())
 		}
@@ -242,8 +229,7 @@ func TestRun_TakesAStateToldAnewAsAWhole(t *testing.T) {
 		time.Sleep(time.Minute)
 		k.source.events <- client.Event{Type: model.EventPresent, Registration: entry(2)}
 		k.source.events <- client.Event{Type: model.EventSynced, Cursor: "c"}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if k.reloads() != 2 || k.read() != "10.0.0.1:8080\n10.0.0.2:8080\n" {
 			t.Errorf("%d reloads, %s", k.reloads(), k.read())
 		}
@@ -262,8 +248,7 @@ func TestRun_HasEachPlaceOnce(t *testing.T) {
 		twin.Key, twin.Own, twin.Origin = "@"+twin.Key, false, "another"
 		k.source.events <- client.Event{Type: model.EventPresent, Registration: twin}
 		k.source.events <- client.Event{Type: model.EventPresent, Registration: entry(3)}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if want := "10.0.0.1:8080\n10.0.0.2:8080\n10.0.0.3:8080\n"; k.read() != want {
 			t.Errorf("got %s", k.read())
 		}
@@ -279,21 +264,18 @@ func TestRun_BeginsWhenTheAnswerIsComplete(t *testing.T) {
 		k.source.set(entries(1)...)
 		k.source.setComplete(false)
 		defer k.following()()
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		if k.read() != "before\n" {
 			t.Fatal("it was rendered")
 		}
 		k.source.setComplete(true)
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		if k.read() != "10.0.0.1:8080\n" {
 			t.Fatal(k.read())
 		}
 		k.source.setComplete(false) // later it takes nothing away
 		k.source.events <- registered(entry(2))
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if k.read() != "10.0.0.1:8080\n10.0.0.2:8080\n" {
 			t.Error(k.read())
 		}

@@ -162,12 +162,12 @@ type ports struct {
 
 func parsePorts(text string) (p ports, valid bool) {
 	text, p.udp = strings.CutSuffix(text, "/udp")
-	if at := strings.LastIndexByte(text, ':'); at >= 0 {
-		address, err := netip.ParseAddr(strings.Trim(text[:at], "[]"))
+	if host, ports, hasHost := strings.CutLast(text, ":"); hasHost {
+		address, err := netip.ParseAddr(strings.Trim(host, "[]"))
 		if err != nil {
 			return p, false
 		}
-		p.address, text = address.String(), text[at+1:]
+		p.address, text = address.String(), ports
 	}
 	if text == "any" {
 		return p, true

@@ -184,7 +184,7 @@ func TestSchema_LimitsEqualTheirConstants(t *testing.T) {
 			continue
 		}
 		var inCode []int64
-		for _, name := range strings.Fields(schemaLimits[row]) {
+		for name := range strings.FieldsSeq(schemaLimits[row]) {
 			inCode = append(inCode, readConstant(t, name))
 		}
 		if !slices.Equal(stated, inCode) {

@@ -82,7 +82,7 @@ func newRegistrySite(t *testing.T) *registrySite {
 	program, err := os.ReadFile(filepath.Join(h.dir, "agent/images/minimal/bin/busybox"))
 	check(t, err)
 	entries := []ocitest.Entry{ocitest.File("bin/busybox", string(program))}
-	for _, applet := range strings.Fields("sh cat ls id sleep sha256sum httpd env find wc ps kill") {
+	for applet := range strings.FieldsSeq("sh cat ls id sleep sha256sum httpd env find wc ps kill") {
 		entries = append(entries, ocitest.Symlink("bin/"+applet, "busybox"))
 	}
 	h.busybox = ocitest.Layer(t, entries...)

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -167,9 +168,7 @@ func evilArtifacts(t *testing.T) map[string][]byte {
 
 // badOnesFail deploys what cannot be: each is FAILED, says why, and leaves nothing behind.
 func (v *serviceSite) badOnesFail(t *testing.T) {
-	for name, content := range evilArtifacts(t) {
-		v.shelf.files[name] = content
-	}
+	maps.Copy(v.shelf.files, evilArtifacts(t))
 	n := v.kinds[0]
 	from := func(name string) func(*model.DeployServiceInput) {
 		return func(in *model.DeployServiceInput) { in.DeployURL = v.web + name }

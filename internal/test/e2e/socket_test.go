@@ -59,8 +59,7 @@ func (k *socket) run(ctx context.Context) {
 		err := k.serve(ctx)
 		stop()
 		_ = k.ws.Close()
-		var closed *websocket.CloseError
-		if errors.As(err, &closed) {
+		if closed, ok := errors.AsType[*websocket.CloseError](err); ok {
 			k.codes(closed.Code)
 		}
 		if errors.Is(err, errCut) && k.habits.absence {

@@ -32,8 +32,7 @@ func (w *injector) pass(d time.Duration) {
 		w.down = time.Time{}
 		w.c.start()
 	}
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // event is something that may happen, as often as its weight says.

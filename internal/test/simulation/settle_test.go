@@ -12,8 +12,7 @@ import (
 )
 
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // settle ends the faults and lets everything settle.

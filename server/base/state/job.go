@@ -72,14 +72,14 @@ func (j *Job) RunName(number int) string { return j.Name + runInfix + strconv.It
 
 // RunIn returns the run whose last attempt an instance has, or nil. It ignores the scope.
 func (v View) RunIn(i *model.Instance) *Run {
-	at := strings.LastIndex(i.Name, runInfix)
-	if at < 0 {
+	job, digits, isRun := strings.CutLast(i.Name, runInfix)
+	if !isRun {
 		return nil
 	}
 	v.Scope = Everything
-	number, _ := strconv.Atoi(i.Name[at+len(runInfix):])
+	number, _ := strconv.Atoi(digits)
 	project := i.AppPath[:strings.Index(i.AppPath, "/")+1]
-	run := Runs.Get(v, RunKey(project+i.Name[:at], number))
+	run := Runs.Get(v, RunKey(project+job, number))
 	if run == nil || cmp.Or(v.Service(run.ServiceID), &model.Service{}).InstanceID != i.ID {
 		return nil
 	}

@@ -144,8 +144,7 @@ func TestAudit_Refusals(t *testing.T) {
 		p.Addr = "192.0.2.2"
 		w.AuditRefused(p, no)
 		w.AuditRefused(p, errors.New("dial /run/secret: refused"))
-		time.Sleep(1500 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(1500 * time.Millisecond)
 		if n := l.Commits - before; n != 1 {
 			t.Errorf("%d commits for a flood, want 1", n)
 		}
@@ -160,8 +159,7 @@ func TestAudit_Refusals(t *testing.T) {
 			t.Errorf("the reason of what is for nobody: %q, %v", c.Edges[0].Node.Reason, err)
 		}
 		before = l.Commits
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		if l.Commits != before {
 			t.Errorf("%d commits in a quiet hour", l.Commits-before)
 		}
@@ -177,8 +175,7 @@ func TestAudit_AFloodOfManyKindsIsBounded(t *testing.T) {
 		for k := range all {
 			w.AuditRefused(model.Principal{Addr: fmt.Sprintf("192.0.2.%d", k), Action: "authenticate"}, model.Errorf(model.Unauthenticated, "no"))
 		}
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		got := auditLines(t, w, nil)
 		if len(got) != kinds+1 {
 			t.Fatalf("%d entries", len(got))
@@ -299,8 +296,7 @@ func TestAudit_IsKeptByAge(t *testing.T) {
 		w.AuditRefused(model.Principal{Action: "old"}, model.Errorf(model.Forbidden, "no"))
 		time.Sleep(12 * time.Hour)
 		w.AuditRefused(model.Principal{Action: "new"}, model.Errorf(model.Forbidden, "no"))
-		time.Sleep(13 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(13 * time.Hour)
 		if got := auditLines(t, w, nil); len(got) != 1 || !strings.Contains(got[0], "new") {
 			t.Errorf("the audit says %q", got)
 		}

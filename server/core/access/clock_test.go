@@ -40,8 +40,7 @@ func TestRetention_DistrustsAClockThatJumpsAhead(t *testing.T) {
 				server.Stop()
 				server = fixture.Open(t, setup)
 			}
-			time.Sleep(test.aheadFor)
-			synctest.Wait()
+			synctest.Sleep(test.aheadFor)
 
 			fixture.Equal(t, test.name+": the audit is kept", test.wantKept, len(auditLines(t, server, nil)) > 0)
 			fixture.Equal(t, test.name+": the key is kept", test.wantKept, server.View().Key(key.ID) != nil)

@@ -331,8 +331,7 @@ func TestForget_ClearsEveryTrace(t *testing.T) {
 		i := w.Launch(t, fixture.Launch(model.Nano))
 		_, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1")
 		fixture.WantCode(t, err, model.Conflict) // it beats
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		if w.View().LiveNode("n1") != nil {
 			t.Fatal("it is not pruned")
 		}
@@ -372,8 +371,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 		n := joinNode(t, w, "n1")
 		running, provisioning := w.Launch(t, fixture.Launch(model.Nano)), w.Launch(t, fixture.Launch(model.Nano))
 		w.Report(t, n, firstReport, map[model.InstanceID]model.InstanceStatus{running.ID: model.Running})
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if s := w.View().LiveNode("n1").Status; s != model.Unhealthy {
 			t.Fatal("it is", s)
 		}
@@ -397,8 +395,7 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 		if _, err := w.RegisterJoined(t, old, nodeInput("n1")); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Hour)
 		if w.View().NodeByUID(old.NodeUID) != nil {
 			t.Fatal("it is not buried")
 		}

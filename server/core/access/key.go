@@ -49,7 +49,7 @@ func (r *Area) CreateAccessKey(
 	request := r.NewRequest(p, in.RequestID, in)
 	secret := auth.NewSecret()
 	made := false
-	k, revision, err = base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.AccessKey, error) {
+	k, revision, err = r.MutateObject(ctx, func(v View, w *Writes) (*model.AccessKey, error) {
 		earlier, err := request.EarlierResult(v)
 		if err != nil {
 			return nil, err
@@ -181,7 +181,7 @@ func (r *Area) changeKey(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.AccessKey, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.AccessKey, error) {
 		id, err := r.ResolveKeyID(v, id)
 		if err != nil {
 			return nil, err

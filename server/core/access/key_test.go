@@ -212,8 +212,7 @@ func TestKey_Rotated(t *testing.T) {
 		if err := authenticate(w, second); err != nil || !w.Access.Admitted(stream) {
 			t.Errorf("within the overlap: %v", err)
 		}
-		time.Sleep(overlap + 2*time.Second)
-		synctest.Wait()
+		synctest.Sleep(overlap + 2*time.Second)
 		fixture.WantCode(t, authenticate(w, first), model.Unauthenticated)
 		if w.Access.Admitted(stream) || w.Access.Admitted(late) || authenticate(w, second) != nil {
 			t.Error("after the overlap the former secret is in, or the present one is not")
@@ -277,13 +276,11 @@ func TestKey_TellsThatAnOverlapHasEnded(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := told.Load()
-		time.Sleep(59 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(59 * time.Second)
 		if told.Load() != before {
 			t.Error("told before its end")
 		}
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		if n := told.Load() - before; n != 1 {
 			t.Errorf("told %d times, want once", n)
 		}
@@ -359,8 +356,7 @@ func TestKey_LastUsedToTheHour(t *testing.T) {
 		if at := w.LastUsed(k); at == nil || at.Sub(began) < 2*time.Hour-time.Minute || at.Sub(began) > 2*time.Hour {
 			t.Errorf("last used %v, it began at %v", at, began)
 		}
-		time.Sleep(24 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(24 * time.Hour)
 		if l.Uses != 3 {
 			t.Errorf("%d writes while nobody used it", l.Uses-3)
 		}
@@ -468,16 +464,14 @@ func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(23 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(23 * time.Hour)
 		if w.View().Key(revoked.ID) == nil || w.View().Key(expired.ID) == nil {
 			t.Error("forgotten too early")
 		}
 		if len(w.Access.JoinTokens()) != 0 || w.View().Token(token.ID) == nil {
 			t.Error("a token that has expired is listed, or forgotten too early")
 		}
-		time.Sleep(3 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Hour)
 		v := w.View()
 		if v.Key(revoked.ID) != nil || v.Key(expired.ID) != nil || v.Token(token.ID) != nil || v.Key(good.ID) == nil {
 			t.Error("what has ended is kept for longer, or what is good was forgotten")

@@ -117,8 +117,7 @@ func TestSession_ThereAreOnlySoMany(t *testing.T) {
 		w.Session(t, other)
 		time.Sleep(13 * time.Hour)
 		w.Session(t, holder)
-		time.Sleep(37 * time.Hour) // they are not kept for as long as the audit
-		synctest.Wait()
+		synctest.Sleep(37 * time.Hour) // they are not kept for as long as the audit
 		c, err := w.Access.AccessKeys(model.PageInput{})
 		if err != nil || c.TotalCount() != 2 {
 			t.Errorf("%d keys are listed, %v", c.TotalCount(), err)

@@ -35,7 +35,7 @@ func (r *Area) CreateJoinToken(
 	}
 	secret := auth.NewSecret()
 	now := state.Stamp(r.Opts.Now())
-	t, revision, err = base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.JoinToken, error) {
+	t, revision, err = r.MutateObject(ctx, func(v View, w *Writes) (*model.JoinToken, error) {
 		t := &model.JoinToken{
 			ID: model.TokenIDOf(v.Meta().Sequences[model.TokenSequence] + 1), Hash: auth.Hash(secret), Role: in.Role,
 			Server: in.Server, Grants: grants,
@@ -66,7 +66,7 @@ func (r *Area) RevokeJoinToken(ctx context.Context, id model.TokenID) (*model.Jo
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.JoinToken, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.JoinToken, error) {
 		out := v.Token(id)
 		if out == nil {
 			return nil, model.Errorf(model.NotFound, "there is no join token %q: see the list of tokens", id)

@@ -78,8 +78,7 @@ const allPriorities = false
 
 // awaitPublishing gives the server two seconds of virtual time to update its entries and the feed.
 func awaitPublishing() {
-	time.Sleep(2 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(2 * time.Second)
 }
 
 // wantOneEntry awaits the publishing, and returns the entry of a service name, which must have exactly one.

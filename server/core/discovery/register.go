@@ -30,7 +30,7 @@ func (r *Area) Register(ctx context.Context, input model.RegisterInput) (*model.
 	if len(entry.Annotations) == 0 {
 		entry.Annotations = r.noAnnotations
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Entry, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Entry, error) {
 		key := model.OwnEntryKey(&entry)
 		before := v.Entry(key)
 		registered := &model.Entry{
@@ -77,7 +77,7 @@ func (r *Area) Deregister(ctx context.Context, input model.DeregisterInput) (*mo
 	if err := checkMayRegister(ctx, &entry); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Entry, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Entry, error) {
 		stored := v.Entry(model.OwnEntryKey(&entry))
 		switch {
 		case stored == nil:

@@ -40,7 +40,7 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 			return nil, 0, err
 		}
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Instance, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Instance, error) {
 		v.Scope = state.ScopeOf(ctx)
 		earlier, err := request.EarlierResult(v)
 		if err != nil {

@@ -212,7 +212,7 @@ func (r *Area) changeInstance(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Instance, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Instance, error) {
 		v.Scope = state.ScopeOf(ctx)
 		instance, err := base.ResolveInstance(v, id)
 		if err != nil {

@@ -127,7 +127,7 @@ func (r *Area) forgetNode(
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Node, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Node, error) {
 		v.Scope = state.ScopeOf(ctx)
 		reason := "forgotten by " + model.PrincipalOf(ctx).Name
 		n, err := r.forgettable(v, id)
@@ -223,7 +223,7 @@ func (r *Area) ChangeNode(
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Node, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Node, error) {
 		v.Scope = state.ScopeOf(ctx)
 		n := v.LiveNode(id)
 		if pruned := v.ListedNode(id); n == nil && pruned != nil {

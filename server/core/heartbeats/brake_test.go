@@ -159,20 +159,17 @@ func TestBrake_HoldsOverARestart(t *testing.T) {
 		for k := range 3 {
 			joinNode(t, w, fmt.Sprintf("n%d", k))
 		}
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		if !w.View().Holds(model.Brake) {
 			t.Fatal("the brake does not hold")
 		}
 		w.Stop()
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		time.Sleep(20 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(20 * time.Second)
 		if !w.View().Holds(model.Brake) {
 			t.Error("the brake was let go before anybody could beat")
 		}
-		time.Sleep(20 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(20 * time.Minute)
 		if w.View().LiveNode("n0") == nil {
 			t.Error("a node was pruned while the brake holds")
 		}
@@ -263,8 +260,7 @@ func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
 			SweepInterval: time.Second,
 		}})
 		joinNode(t, w, "n1")
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if n := w.View().LiveNode("n1"); n.Status != model.Unhealthy || w.View().Holds(model.ExpiryPostponed) {
 			t.Errorf("after 10 s of silence it is %s; expiry postponed: %t", n.Status, w.View().Holds(model.ExpiryPostponed))
 		}
@@ -316,8 +312,7 @@ func TestNode_TombstoneAndForget(t *testing.T) {
 		if _, _, err := w.Fleet.CordonNode(fixture.Ctx, "n1", "disk swap"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(6 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(6 * time.Minute)
 		in := nodeInput("n1")
 		in.UID, in.Incarnation = &n.UID, 2
 		out, err := w.NodeSync.RegisterNode(fixture.Ctx, in)
@@ -340,8 +335,7 @@ func TestNode_TombstoneAndForget(t *testing.T) {
 		fixture.WantCode(t, err, model.Conflict)
 		_, _, err = w.Fleet.ForgetNode(fixture.Ctx, "n2")
 		fixture.WantCode(t, err, model.NotFound)
-		time.Sleep(73 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(73 * time.Hour)
 		if got := w.View().NodeByUID(n.UID); got != nil {
 			t.Errorf("the tombstone is still there after 73 h: %+v", got)
 		}

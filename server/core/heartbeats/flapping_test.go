@@ -26,8 +26,7 @@ func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
 			h.ReportStatus(t, model.Running, bad)
 			time.Sleep(time.Second)
 			h.ReportStatus(t, model.Running, well)
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			now := len(fixture.Entries(t, h.Server, "web")) == 1
 			if now {
 				published++

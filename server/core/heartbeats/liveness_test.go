@@ -38,8 +38,7 @@ func TestLiveness_SilenceAndReturn(t *testing.T) {
 		status(model.Healthy) // at once
 		time.Sleep(299 * time.Second)
 		status(model.Unhealthy)
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Second)
 		if got := w.View().LiveNode("n1"); got != nil {
 			t.Fatalf("node is %+v after 5 min of silence, want it pruned", got)
 		}
@@ -69,13 +68,11 @@ func TestLiveness_StartupGrace(t *testing.T) {
 		w.Stop()
 		time.Sleep(time.Hour) // the server is down
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		time.Sleep(29 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(29 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s within the grace", got.Status)
 		}
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s after the grace", got.Status)
 		}
@@ -98,14 +95,12 @@ func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
 		}})
 		joinNode(t, w, "n1")
 		broken.Store(true)
-		time.Sleep(40 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(40 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s though no commit succeeded", got.Status)
 		}
 		broken.Store(false)
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s, the expiry was not tried again", got.Status)
 		}
@@ -132,8 +127,7 @@ func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
 		fixture.WantCode(t, err, model.Unavailable)
 		time.Sleep(time.Minute) // the start-up grace is over
 		close(stalled)
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		if got := w.View().LiveNode("n1"); got == nil || got.Status != model.Healthy || w.Insight.ServerInfo().Revision != 1 {
 			t.Errorf("5 s after its registration was committed the node is %+v, at revision %d", got, w.Insight.ServerInfo().Revision)
 		}
@@ -207,8 +201,7 @@ func TestLiveness_SilenceIsNoticedAtTheThreshold(t *testing.T) {
 		}
 		for k, at := range due {
 			for _, want := range []model.NodeStatus{model.Healthy, model.Unhealthy} {
-				time.Sleep(time.Until(at.Add(-time.Millisecond)))
-				synctest.Wait()
+				synctest.Sleep(time.Until(at.Add(-time.Millisecond)))
 				if got := w.View().LiveNode(fmt.Sprint("n", k)).Status; got != want {
 					t.Errorf("node %d is %s at %s after its threshold", k, got, time.Since(due[k]))
 				}

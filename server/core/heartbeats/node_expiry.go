@@ -347,7 +347,7 @@ func (r *Area) ReleaseBrake(ctx context.Context, reason string) (*model.Conditio
 	if s, ok := r.survey(time.Now()); ok && s.view.Holds(model.Brake) {
 		r.freshen(s, true)
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Condition, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Condition, error) {
 		if !v.Holds(model.Brake) {
 			return nil, model.Errorf(model.Conflict, "partition protection is off: there is nothing to release")
 		}

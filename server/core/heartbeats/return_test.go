@@ -178,8 +178,7 @@ func TestLastSeen_IsStoredLaterWhenTheDiskWasFull(t *testing.T) {
 		n := joinNode(t, w, "n1")
 		w.Beat(t, n)
 		heard := w.Heartbeats.LastSeen(n)
-		time.Sleep(2*time.Minute + time.Second) // two flushes, and no beat between them
-		synctest.Wait()
+		synctest.Sleep(2*time.Minute + time.Second) // two flushes, and no beat between them
 		if f.refused != 0 || !f.stored[n.UID].Equal(heard) {
 			t.Errorf("stored %v, want %s", f.stored, heard)
 		}

@@ -42,8 +42,7 @@ func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, w
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
 		time.Sleep(lasts / 2)
 		w.Beat(t, alive[run%2])
-		time.Sleep(lasts - lasts/2)
-		synctest.Wait()
+		synctest.Sleep(lasts - lasts/2)
 		for _, n := range alive {
 			if got := w.View().LiveNode(string(n.ID)); got == nil || got.Status != model.Healthy {
 				t.Fatalf("in run %d the living node %s is %+v", run, n.ID, got)
@@ -79,8 +78,7 @@ func TestLiveness_AnAbsentServerExpiresNobody(t *testing.T) {
 		w.Stop()
 		time.Sleep(time.Minute)
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		time.Sleep(9 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(9 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Errorf("9 s after the server returned, the node is %s: %s", got.Status, got.StatusReason)
 		}
@@ -110,8 +108,7 @@ func TestLiveness_ABeatRightBeforeAKillCounts(t *testing.T) {
 			t.Fatal(err)
 		}
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		time.Sleep(20 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(20 * time.Second)
 		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Errorf("20 s after it was heard, the node is %s: %s", got.Status, got.StatusReason)
 		}

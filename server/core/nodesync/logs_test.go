@@ -461,8 +461,7 @@ func followLog(t *testing.T, server *fixture.Server, input model.InstanceLogsInp
 
 // received gives the server time to ask the agent again, and returns all pieces so far.
 func (f *logFollower) received() logPieces {
-	time.Sleep(2 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(2 * time.Second)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.pieces)

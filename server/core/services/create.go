@@ -108,7 +108,7 @@ func (r *Area) createService(
 	ctx context.Context, requestID string, input any, create func(View, *Writes) (*model.Service, error),
 ) (*model.Service, int64, error) {
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = registrationScope(ctx)
 		earlier, err := request.EarlierResult(v)
 		if err != nil {

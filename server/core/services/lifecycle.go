@@ -279,7 +279,7 @@ func (r *Area) changeService(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = state.ScopeOf(ctx)
 		service, err := findServiceToChange(ctx, v, id)
 		if err != nil {

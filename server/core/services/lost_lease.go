@@ -119,7 +119,7 @@ func findLostLease(ctx context.Context, v View, given model.ServiceID) (*model.S
 
 // dismissOutage ends the outage that a lost lease stands for.
 func (r *Area) dismissOutage(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = registrationScope(ctx)
 		lease := v.Service(id)
 		if lease == nil || !lease.LeftOutage {

@@ -16,7 +16,7 @@ type ImportCheck func(caller model.Principal, name string) error
 // Content-Digest (RFC 9530) as a header or trailer. A request with a trailer has no Content-Length, and can announce
 // its size with &size=BYTES, so that an archive over the limit is refused at once. The response is the image as JSON.
 func (f *Files) PutImage(mayImport ImportCheck) http.Handler {
-	return handleUpload(f, func(r *http.Request, control *http.ResponseController) (*model.Image, error) {
+	return f.handleUpload(func(r *http.Request, control *http.ResponseController) (*model.Image, error) {
 		return f.importImage(r, control, mayImport)
 	})
 }

@@ -67,7 +67,7 @@ func (f mountedFiles) Store(
 }
 
 // PutMountedFile serves PUT /mounted-files.
-func (f *Files) PutMountedFile() http.Handler { return handleUpload(f, f.storeMountedFile) }
+func (f *Files) PutMountedFile() http.Handler { return f.handleUpload(f.storeMountedFile) }
 
 func (f *Files) storeMountedFile(r *http.Request, control *http.ResponseController) (model.Upload, error) {
 	ctx := r.Context()

@@ -10,7 +10,7 @@ import (
 )
 
 // handleUpload stores the body of a request, which may have a Content-Digest. It sends the result as JSON.
-func handleUpload[T any](f *Files, store func(*http.Request, *http.ResponseController) (T, error)) http.Handler {
+func (f *Files) handleUpload[T any](store func(*http.Request, *http.ResponseController) (T, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
@@ -28,7 +28,7 @@ func handleUpload[T any](f *Files, store func(*http.Request, *http.ResponseContr
 }
 
 // PutUpload serves PUT /uploads/NAME, with a tar file or an executable as the body.
-func (f *Files) PutUpload() http.Handler { return handleUpload(f, f.storeUpload) }
+func (f *Files) PutUpload() http.Handler { return f.handleUpload(f.storeUpload) }
 
 func (f *Files) storeUpload(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {
 	name := r.PathValue("name")

@@ -46,7 +46,7 @@ func (r *Area) Silence(ctx context.Context, in model.SilenceAlertsInput) (*model
 		return nil, 0, model.InvalidField("duration", "%s is not between 0s and 720h", in.Duration)
 	}
 	s := &model.AlertSilence{Until: r.now().Add(in.Duration), Reason: in.Reason}
-	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (_ *model.AlertSilence, err error) {
+	return r.core.MutateObject(ctx, func(v View, w *Writes) (_ *model.AlertSilence, err error) {
 		if s.Subject, err = r.resolveSubject(v, in.Subject); err != nil {
 			return nil, err
 		}

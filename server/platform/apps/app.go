@@ -179,7 +179,7 @@ func (r *Area) changeApp(
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.App, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.App, error) {
 		before, err := ChangeableApp(v, id)
 		if err != nil {
 			return nil, err

@@ -25,7 +25,7 @@ func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (*model.Service
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Service, error) {
 		a, err := ChangeableApp(v, id)
 		if err != nil {
 			return nil, err
@@ -181,7 +181,7 @@ func (r *Area) LaunchOneOffWith(
 	if err := r.ProvideMember(ctx, &in); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Service, error) {
 		a, err := ChangeableApp(v, found.ID)
 		if err != nil {
 			return nil, err

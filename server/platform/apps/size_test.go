@@ -86,8 +86,7 @@ func TestSizes_RecentlyUsedMemoryCounts(t *testing.T) {
 				Machines: []model.MachineUsageInput{{Machine: machine, MemoryMB: total, CacheMB: &cache}},
 			}})
 			fixture.Equal(t, "the error", nil, err)
-			time.Sleep(10 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(10 * time.Second)
 		}
 		use(500, 490)
 		fixture.Equal(t, "free memory beside a page cache", 600-64, f.Fleet.Free(n).MemoryMB)

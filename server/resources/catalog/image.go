@@ -85,7 +85,7 @@ func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int6
 		return nil, 0, err
 	}
 	in.Source = model.Printable(in.Source, model.MaxReasonBytes)
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Image, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Image, error) {
 		before := v.Image(in.Name)
 		if before != nil && r.isSameImage(before, &in) {
 			return before, nil
@@ -134,7 +134,7 @@ func (r *Area) RemoveImage(ctx context.Context, name string) (*model.Image, int,
 		return nil, 0, 0, err
 	}
 	var usedBy int
-	out, revision, err := base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Image, error) {
+	out, revision, err := r.MutateObject(ctx, func(v View, w *Writes) (*model.Image, error) {
 		out := r.namedImage(v, name)
 		if out == nil {
 			return nil, model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)

@@ -80,7 +80,7 @@ func (r *Area) RemoveSecret(ctx context.Context, name string) (*model.Secret, in
 		return nil, 0, err
 	}
 	key := state.SecretKey("", name)
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Secret, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Secret, error) {
 		removed := DescribeSecret(v, key)
 		if removed == nil {
 			return nil, model.Errorf(model.NotFound, "there is no secret %s: see muster secret list", name)

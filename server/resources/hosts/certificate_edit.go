@@ -137,7 +137,7 @@ func (r *Area) changeCertificate(
 	if ascii, err := routing.ParseName(name); err == nil {
 		name = ascii
 	}
-	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.HostCertificate, error) {
+	return r.core.MutateObject(ctx, func(v View, w *Writes) (*model.HostCertificate, error) {
 		stored := cmp.Or(certificates.Get(v, name+ownSuffix), certificates.Get(v, name))
 		used := newStock(v, r.now()).best(name)
 		meansHost := stored == nil || stored.Source != model.CertificateOwn && hostsNamed(v, name) != nil

@@ -16,7 +16,7 @@ func (r *Area) CreateVolume(ctx context.Context, in model.CreateVolumeInput) (*m
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckName("name", in.Name)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Volume, error) {
 		if n := firstNodeOf(v, in.Name); n != nil {
 			out := volumeOn(v, n, in.Name)
 			if out.Removing {

@@ -147,7 +147,7 @@ func (r *Area) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*m
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Volume, error) {
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
 			return nil, err

@@ -92,7 +92,7 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
+	return r.MutateObject(ctx, func(v View, w *Writes) (*model.Volume, error) {
 		if scope := state.ScopeOf(ctx); scope.Project() == "" { // the view of a project has only parts of nodes
 			v.Scope = scope
 		}

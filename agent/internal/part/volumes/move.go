@@ -106,12 +106,12 @@ func (p *Part) locateOriginal(ctx context.Context, t *volumeTask, name string, u
 // pullAhead downloads images, given as NAME@DIGEST, so that this takes no time while their apps are stopped.
 func (p *Part) pullAhead(ctx context.Context, images []string) error {
 	for _, image := range images {
-		at := strings.LastIndexByte(image, '@')
-		if at < 0 || p.o.Images == nil || p.o.Images.Has(image[at+1:]) {
+		name, digest, hasDigest := strings.CutLast(image, "@")
+		if !hasDigest || p.o.Images == nil || p.o.Images.Has(digest) {
 			continue
 		}
-		if err := p.o.Images.Pull(ctx, image[:at], image[at+1:]); err != nil {
-			return fmt.Errorf("download the image %s: %w", image[:at], err)
+		if err := p.o.Images.Pull(ctx, name, digest); err != nil {
+			return fmt.Errorf("download the image %s: %w", name, err)
 		}
 	}
 	return nil

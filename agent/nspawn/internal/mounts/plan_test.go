@@ -135,7 +135,7 @@ func TestResolve_Refuses(t *testing.T) {
 			"mkdir a b; ln -s /b a/link; ln -s /a $V/x/link; ln -s /c $V/y/link", "x:/a/link y:/b/link", "hide each other",
 		},
 	}
-	for _, target := range strings.Fields("/proc/1 /sys /dev /dev/shm /run/host /run/muster-init/x /run/muster-tools") {
+	for target := range strings.FieldsSeq("/proc/1 /sys /dev /dev/shm /run/host /run/muster-init/x /run/muster-tools") {
 		c := cases["a loop"]
 		c.script, c.mounts, c.want = "ln -s "+target+" $V/b/link", "b:/b a:/b/link", "that is "+target+", which is reserved"
 		cases["a link in a volume to "+target] = c

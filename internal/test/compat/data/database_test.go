@@ -64,7 +64,7 @@ func tables(t *testing.T, dir string) map[string][]any {
 	}
 	defer db.Close()
 	all := map[string][]any{}
-	for _, name := range strings.Fields(one(t, db, `SELECT group_concat(name, ' ') FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%' AND name NOT LIKE 'goose%'`)) {
+	for name := range strings.FieldsSeq(one(t, db, `SELECT group_concat(name, ' ') FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%' AND name NOT LIKE 'goose%'`)) {
 		all[name] = rows(t, db, name)
 	}
 	return all

@@ -115,7 +115,7 @@ func (r *Area) changeSettings(
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckProjectName("name", name)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.core, func(v View, w *state.Writes) (*model.Project, error) {
+	return r.core.MutateObject(ctx, func(v View, w *state.Writes) (*model.Project, error) {
 		before := SettingsOf(v, name)
 		p := new(*before)
 		switch err := edit(v, p); {

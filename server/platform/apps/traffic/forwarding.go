@@ -77,7 +77,7 @@ func (r *Area) SetForwarding(ctx context.Context, in model.SetForwardingInput) (
 	if err := cmp.Or(base.RequireAllNodes(ctx), in.Validate()); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.core, func(v View, w *state.Writes) (*model.Forwarding, error) {
+	return r.core.MutateObject(ctx, func(v View, w *state.Writes) (*model.Forwarding, error) {
 		f := presentForwarding(v)
 		if err := editForwarding(v, f, in); err != nil {
 			return nil, err

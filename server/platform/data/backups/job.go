@@ -69,7 +69,7 @@ func (r Jobs) Order(
 	if err := cmp.Or(base.RequireAllNodes(ctx), invalid); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.Core, order)
+	return r.MutateObject(ctx, order)
 }
 
 // New returns a job without volumes. offset is the number of jobs that the mutation has written before it.

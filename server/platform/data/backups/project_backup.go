@@ -28,7 +28,7 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (*ProjectJobs, er
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckProjectName("name", name)); err != nil {
 		return nil, err
 	}
-	out, revision, err := base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*ProjectJobs, error) {
+	out, revision, err := r.MutateObject(ctx, func(v View, w *Writes) (*ProjectJobs, error) {
 		all, err := volumes.ProjectGroup(v, name)
 		if err != nil {
 			return nil, err

@@ -100,7 +100,7 @@ func (r *Area) orderMove(
 	if err := cmp.Or(base.RequireAllNodes(ctx), invalid); err != nil {
 		return nil, 0, err
 	}
-	m, revision, err := base.MutateObject(ctx, r.Core, order)
+	m, revision, err := r.MutateObject(ctx, order)
 	return publicPart(m), revision, err
 }
 

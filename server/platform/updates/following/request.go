@@ -103,7 +103,7 @@ func (r *Area) edit(
 		Status:   model.FollowingIdle,
 		Updates:  []model.TagUpdate{},
 	}}
-	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.ProjectFollowing, error) {
+	return r.core.MutateObject(ctx, func(v View, w *Writes) (*model.ProjectFollowing, error) {
 		if projects.AppliedOf(v, name).Status == "" {
 			return nil, model.Errorf(model.NotFound, "no project %s was deployed with muster up: see muster project list", name)
 		}

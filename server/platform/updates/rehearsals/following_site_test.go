@@ -150,8 +150,7 @@ func (f *follower) reaches(status model.FollowingStatus) {
 		if tick > 60_000 {
 			f.T.Fatalf("it is never %s: %+v", status, f.Following.Of(fixture.Ctx, "shop"))
 		}
-		time.Sleep(10 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Millisecond)
 	}
 }
 

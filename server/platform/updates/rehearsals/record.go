@@ -73,7 +73,7 @@ func (r *Area) Cancel(ctx context.Context, id string) (*model.Rehearsal, int64, 
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckID("id", id)); err != nil {
 		return nil, 0, err
 	}
-	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.Rehearsal, error) {
+	return r.core.MutateObject(ctx, func(v View, w *Writes) (*model.Rehearsal, error) {
 		v.Scope = state.ScopeOf(ctx)
 		o := find(v, id)
 		switch {

@@ -97,7 +97,7 @@ const resultFormat = "version %d after %d (restores: %d, changed: %t)"
 func (r *Area) commitOnce(
 	ctx context.Context, request *base.Request, write func(View, *Writes, *model.ProjectPlan) error,
 ) (*model.ProjectPlan, int64, error) {
-	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.ProjectPlan, error) {
+	return r.core.MutateObject(ctx, func(v View, w *Writes) (*model.ProjectPlan, error) {
 		p := plans.NewPlan()
 		switch earlier, err := request.EarlierResult(v); {
 		case err != nil:

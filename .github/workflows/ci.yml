@@ -26,5 +26,8 @@ jobs:
         with:
           go-version: 1.27.5
           cache: false # the machine keeps it
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: internal/build/pid1.sh --verify
       - run: .ci/run

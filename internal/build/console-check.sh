@@ -5,11 +5,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../server/console/ui"
 
-if ! command -v npm >/dev/null; then
-	echo "check: left out: the types, eslint and prettier of the console: they need Node.js and npm" >&2
-	[ -z "${CI-}" ] && [ "${1-}" != --install ]
-	exit
-fi
 if [ ! node_modules/.package-lock.json -nt package-lock.json ]; then
 	npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
 fi

@@ -20,11 +20,7 @@ if [ "${1-}" != --check ]; then
 	go generate ./graph ./client
 	internal/build/pid1.sh
 	go run ./internal/build/reference # a test of its own compares these pages
-	if command -v npm >/dev/null; then
-		bundles
-	else
-		echo "generate: left out: the console and the JavaScript clients of the tests: they need Node.js and npm" >&2
-	fi
+	bundles
 	exit
 fi
 
@@ -41,7 +37,7 @@ sum=$(find schema.graphqls server/console graph/transport/audit -type f ! -name 
 	sort | sha256sum | cut -c1-32)
 verified=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/bundles/$sum
 rebuilt=
-if [ -n "${CI-}" ] && [ ! -e "$verified" ] && command -v npm >/dev/null; then
+if [ -n "${CI-}" ] && [ ! -e "$verified" ]; then
 	bundles
 	rebuilt=yes
 fi

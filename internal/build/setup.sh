@@ -6,7 +6,8 @@
 #
 # As root it installs the packages that are missing. Otherwise it says which
 # those are and what is left out without them, and fails only when nothing can
-# be built at all, or for `ci` and `all`, which leave nothing out.
+# be built at all, or for `ci` and `all`, which leave nothing out. It never
+# installs Go or Node.js.
 set -euo pipefail
 
 want=${1:?say what for: run, package, generate, quick, ci or all}
@@ -46,7 +47,6 @@ program_of() {
 	default-jdk-headless) echo javac ;;
 	dnsmasq-base) echo dnsmasq ;;
 	dbus) echo dbus-daemon ;;
-	dnsmasq-base) echo dnsmasq ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;
 	esac
@@ -84,12 +84,18 @@ missing() {
 	done
 }
 
-# node_is_missing tells whether there is no Node.js of 18 or later.
-node_is_missing() {
-	local version
-	version=$(node --version 2>/dev/null) || return 0
-	version=${version#v}
-	[ "${version%%.*}" -lt 18 ]
+# needs_node stops unless npm and a recent Node.js are there. Debian's packages are too old, so it installs nothing.
+needs_node() {
+	local want=26 have
+	have=$(node --version 2>/dev/null) || have=v0
+	if at_least "${have#v}" $want && command -v npm >/dev/null; then
+		return
+	fi
+	{
+		echo "setup: the console and the JavaScript clients of the tests need Node.js $want or later, with npm:"
+		echo "setup: install it from https://nodejs.org/en/download and put it first into PATH"
+	} >&2
+	exit 1
 }
 
 # needs_go stops when there is no Go that can build muster. From 1.21 on, Go
@@ -206,7 +212,6 @@ tell_what_is_left_out() {
 			echo "setup: nothing can be built without a C compiler: SQLite is part of muster" >&2
 			exit 1
 			;;
-		npm) echo "setup: left out without it: rebuilding the console and the JavaScript clients of the tests" >&2 ;;
 		systemd-container) echo "setup: left out without it: real instances" >&2 ;;
 		esac
 	done
@@ -214,6 +219,7 @@ tell_what_is_left_out() {
 
 cd "$(dirname "$0")/../.."
 needs_go
+[[ $want != @(generate|ci|all) ]] || needs_node
 packages=("${build_packages[@]}" "${node_packages[@]}" "$@")
 case $want in
 package | all)
@@ -227,12 +233,6 @@ esac
 [[ $want != @(ci|all) ]] || packages+=("${ci_packages[@]}")
 [ "$want" != all ] || packages+=("${all_packages[@]}")
 mapfile -t absent < <(missing "${packages[@]}")
-if [[ $want = @(generate|ci|all) ]] && node_is_missing; then
-	absent+=(nodejs)
-fi
-if [[ $want = @(generate|ci|all) ]] && ! command -v npm >/dev/null; then
-	absent+=(npm)
-fi
 if [ ${#absent[@]} -gt 0 ]; then
 	install_or_tell "${absent[@]}"
 fi

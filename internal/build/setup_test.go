@@ -16,6 +16,8 @@ var fakes = map[string]string{
 	"go":         `[ "$1" = env ] && echo auto || echo "go version go$GO linux/amd64"`,
 	"dpkg-query": `case "$*" in *" curl") exit 1;; *) printf installed;; esac`,
 	"id":         `echo "$ID"`,
+	"node":       `[ -n "$NODE" ] && echo "v$NODE"`,
+	"npm":        ``,
 	"apt-get": `echo "$*" >>calls; [ "$1" = update ] && exit
 echo "dlstatus:1:50.0000:Retrieving" >&3; echo "Reading package lists..."
 [ -z "$BROKEN" ] || { echo "E: Unable to locate package curl" >&2; exit 100; }`,
@@ -27,7 +29,7 @@ const onTerminal = "TERM=dumb"
 // notDebian is a variable for setUp that removes Debian's package tools. The name of another tool follows it.
 const notDebian = "PACKAGE_TOOL="
 
-// setUp runs setup.sh in a copy of what it needs, on a Debian machine without curl and Node.js.
+// setUp runs setup.sh in a copy of what it needs, on a Debian machine without curl.
 func setUp(t *testing.T, what string, env string) (said, calls string, err error) {
 	t.Helper()
 	dir, bin := t.TempDir(), t.TempDir()
@@ -64,7 +66,7 @@ func setUp(t *testing.T, what string, env string) (said, calls string, err error
 		args = []string{"script", "--quiet", "--return", "--command", strings.Join(args, " "), filepath.Join(dir, "typescript")}
 	}
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = []string{"PATH=" + bin, "HOME=" + dir, "GO=1.99.0", "ID=0", "BROKEN=", env}
+	cmd.Env = []string{"PATH=" + bin, "HOME=" + dir, "GO=1.99.0", "NODE=26.0.0", "ID=0", "BROKEN=", env}
 	out, err := cmd.CombinedOutput()
 	called, _ := os.ReadFile(filepath.Join(dir, "calls")) // missing if nothing was called
 	return string(out), string(called), err
@@ -89,10 +91,11 @@ func TestSetup(t *testing.T) {
 		says  []string
 		calls string // the packages that are installed
 	}{
-		"run needs nothing":   {what: "run"},
+		"run needs nothing":   {what: "run", env: "NODE="},
 		"test needs packages": {what: "quick", says: []string{"installing 1 Debian packages"}, calls: missing},
-		"generate needs npm":  {what: "generate", calls: "nodejs npm"},
-		"ci needs both":       {what: "ci", calls: "curl nodejs npm"},
+		"no Node.js":          {what: "generate", env: "NODE=", fails: true, says: []string{"need Node.js 26 or later"}},
+		"an old Node.js":      {what: "ci", env: "NODE=24.9.0", fails: true, says: []string{"need Node.js 26 or later"}},
+		"ci needs packages":   {what: "ci", calls: missing},
 		"a user is told":      {what: "quick", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
 		"ci omits nothing":    {what: "ci", env: "ID=1000", fails: true, says: []string{"sudo apt-get update"}},
 		"an old Go":           {what: "quick", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},

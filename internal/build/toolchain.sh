@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 patch=${2:-$1}
 
-# is_older tells whether a version such as go1.26.8 is older than the patch. A development build is not.
+# is_older tells whether a version such as go1.27.1 is older than the patch. A development build is not.
 is_older() {
 	[[ $1 =~ ^go([0-9.]+) ]] || return 1
 	! printf '%s\n' "$patch" "${BASH_REMATCH[1]}" | sort -c -t . -k 1,1n -k 2,2n -k 3,3n 2>/dev/null

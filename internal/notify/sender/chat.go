@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 
 	"github.com/muster-cloud/muster/internal/notify"
@@ -45,9 +46,7 @@ func checkChat(u *url.URL) error {
 
 func (s Sender) sendChat(ctx context.Context, u *url.URL, m *notify.Message) error {
 	var failure error
-	hasPosted := false
 	err := runDriver(u, m, func(request *http.Request) (*http.Response, error) {
-		hasPosted = hasPosted || request.Method != http.MethodGet
 		request.URL = withDefaults(request.URL, chatServices()[u.Scheme].query)
 		answer, err := s.sendRequest(request.WithContext(ctx))
 		if err != nil {
@@ -59,10 +58,10 @@ func (s Sender) sendChat(ctx context.Context, u *url.URL, m *notify.Message) err
 	switch {
 	case failure != nil:
 		return failure
+	case errors.Is(err, matrix.ErrNoJoinedRooms): // a stored Matrix URL may lack rooms
+		return fmt.Errorf("it lacks a Matrix room to write to; add the target again as %s", chatServices()[u.Scheme].form)
 	case err != nil:
 		return fmt.Errorf("%w; check the token and the channel", notify.ErrRejected)
-	case !hasPosted: // a stored Matrix URL may lack rooms, and its user may have joined none
-		return fmt.Errorf("it lacks a Matrix room to write to; add the target again as %s", chatServices()[u.Scheme].form)
 	}
 	return nil
 }

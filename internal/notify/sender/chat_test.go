@@ -25,13 +25,14 @@ func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(r.answer))}, nil
 }
 
-const workflowURL = "https://a.logic.azure.test:443/workflows/1/triggers/manual/paths/invoke?sp=%2Frun&sig=" + token
+const workflowURL = "https://a.logic.azure.com:443/workflows/1/triggers/manual/paths/invoke?sp=%2Frun&sig=" + token
 
 // A service can accept a message and still tell nobody.
 func TestSend_AsksEachServiceToShowTheMessage(t *testing.T) {
 	for name, c := range map[string]struct{ url, want string }{
-		"Gotify plays a sound":          {"gotify://a.test/A12345" + token, `"priority": 8`},
-		"Gotify keeps a given priority": {"gotify://a.test/A12345" + token + "?Priority=0", `"priority": 0`},
+		"Gotify plays a sound":          {"gotify://a.test/A12345" + token, `"priority":8,`},
+		"Gotify keeps a given priority": {"gotify://a.test/A12345" + token + "?Priority=0", `"priority":0,`},
+		"ntfy takes a renamed option":   {"ntfy://a.test/" + token + "?scheme=http", "POST http://a.test/" + token},
 		"Discord confirms after saving": {"discord://" + token + "@1", "/" + token + "?wait=true"},
 		"Matrix joins a room by alias":  {"matrix://:" + token + "@a.test?rooms=#ops:a.test", "/join/%23ops:a.test"},
 		"Teams gets a card":             {workflowURL, workflowURL + ` {"type":"message","attachments":[`},

@@ -83,7 +83,7 @@ func TestSend_TextStaysTextInMail(t *testing.T) {
 }
 
 func TestSend_ToEachService(t *testing.T) {
-	workflow := url.QueryEscape("https://a.logic.azure.test/workflows/" + token)
+	workflow := url.QueryEscape("https://a.logic.azure.com/workflows/1?sig=" + token)
 	for _, c := range []struct {
 		url, answer, absent string
 		fences              int

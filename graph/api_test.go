@@ -18,6 +18,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/test/sqlitetest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -49,6 +50,7 @@ func newAPI(t testing.TB) *api {
 
 func newAPIWith(t testing.TB, options apiOptions) *api {
 	t.Helper()
+	sqlitetest.AwaitInterrupts(t)
 	database, err := fixture.OpenStore(t.Context(), store.Options{Dir: t.TempDir()})
 	noError(t, err)
 	hub := watch.New(database, watch.Options{})

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/internal/test/sqlitetest"
 	"github.com/muster-cloud/muster/model"
 	serverstate "github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -43,6 +44,7 @@ func (idle) Identify(context.Context, *model.Node) (model.NodeUID, int64, error)
 
 func newQuietHour(t *testing.T, ctx context.Context) *quietHour {
 	q := &quietHour{t: t, host: drivertest.NewHost(), news: make(chan struct{}, 1)}
+	sqlitetest.AwaitInterrupts(t)
 	st, err := store.Open(ctx, store.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/test/sqlitetest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -71,6 +72,7 @@ type serverRun struct {
 }
 
 func newCluster(t *testing.T, seed uint64, verbose bool) *cluster {
+	sqlitetest.AwaitInterrupts(t)
 	c := &cluster{
 		trace: &trace{began: time.Now(), all: verbose}, seed: seed, plan: planOf(seed), root: t.TempDir(), heartbeats: newHeartbeats(),
 	}

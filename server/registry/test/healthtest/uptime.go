@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/test/sqlitetest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -118,6 +119,7 @@ func UptimeOf(t testing.TB, server *fixture.Server, name string) *model.Uptime {
 }
 
 func OpenDatabase(t testing.TB, dir string) *store.Store {
+	sqlitetest.AwaitInterrupts(t)
 	database, err := fixture.OpenStore(fixture.Ctx, store.Options{Dir: dir})
 	fixture.NoError(t, err)
 	return database

@@ -2,18 +2,24 @@
 schema: ../../schema.graphqls
 documents: ../*.graphql
 generates:
-  __generated__/muster.ts:
-    plugins: [typescript, typescript-operations]
+  __generated__/muster.ts: # the types of the schema
+    plugins: [typescript]
+  __generated__/operations.ts: # the results and variables of the documents
+    plugins: [typescript-operations]
     config:
-      enumsAsTypes: true
-      futureProofEnums: true # later servers add values
-      strictScalars: true # a scalar without a type is an error, and not `any`
-      scalars:
-        Bytes: string
-        Cursor: string
-        Duration: string
-        Int64: number
-        JSON: Record<string, unknown>
-        Map: Record<string, string>
-        ReasonCode: string
-        Time: string
+      importSchemaTypesFrom: __generated__/muster.ts
+importExtension: .ts
+config:
+  enumsAsTypes: true
+  futureProofEnums: true # later servers add values
+  useTypeImports: true
+  strictScalars: true # a scalar without a type is an error, and not `any`
+  scalars:
+    Bytes: string
+    Cursor: string
+    Duration: string
+    Int64: number
+    JSON: Record<string, unknown>
+    Map: Record<string, string>
+    ReasonCode: string
+    Time: string

@@ -1,10 +1,10 @@
 // Lists the newest instances with Relay:
 //
 //   npm ci && npm run build
-//   MUSTER_KEY=... node dist/instances.js http://127.0.0.1:9000/graphql
+//   MUSTER_KEY=... node instances.ts http://127.0.0.1:9000/graphql
 import Relay from 'relay-runtime';
-import query, { type instancesQuery } from './__generated__/instancesQuery.graphql.js';
-import { createEnvironment } from './relay-environment.js';
+import query, { type instancesQuery } from './__generated__/instancesQuery.graphql.ts';
+import { createEnvironment } from './relay-environment.ts';
 
 // The compiler reads this text. In an app, Relay's plugin for your bundler replaces it by the import above.
 const { graphql } = Relay;

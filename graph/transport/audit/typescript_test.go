@@ -10,11 +10,14 @@ import (
 
 // typedScalars compiles only if both generators give scalars their types, and not `any`.
 const typedScalars = `
-import type { Instance } from './__generated__/muster.js';
-import type { instancesQuery$data } from './__generated__/instancesQuery.graphql.js';
+import type { Instance } from './__generated__/muster.ts';
+import type { WatchSubscription } from './__generated__/operations.ts';
+import type { instancesQuery$data } from './__generated__/instancesQuery.graphql.ts';
 export const right = (i: Instance): [number, string, string] => [i.revision, i.createdAt, i.labels.zone];
 // @ts-expect-error
 export const wrong = (i: Instance): string => i.revision;
+// @ts-expect-error
+export const wrongInOperation = (s: WatchSubscription): number => s.healthChanges.at;
 // @ts-expect-error
 export const wrongInRelay = (d: instancesQuery$data): number => d.instances!.nodes[0].labels.zone;
 `
@@ -44,7 +47,7 @@ func TestExample_TypeScript(t *testing.T) {
 	}
 	// Relay also prints a warning if two types share a record.
 	const want = "i-2 new WARNING { zone: 'a' }\ni-1 old WARNING { zone: 'a' }\n"
-	if out := node(t, filepath.Join(dir, "examples/typescript/dist/instances.js"), s.http); out != want {
+	if out := node(t, filepath.Join(dir, "examples/typescript/instances.ts"), s.http); out != want {
 		t.Errorf("got\n%swant\n%s", out, want)
 	}
 }

@@ -1,13 +1,12 @@
 // Prints each change of health as a line of JSON. It continues where it stopped, after a lost connection and after a
 // restart of this program, and it never gives up.
 //
-//   npm install graphql graphql-ws ws
+//   npm install graphql graphql-ws
 //   MUSTER_KEY=... node watch.mjs --url ws://127.0.0.1:9000/graphql --cursor health.cursor
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from 'graphql-ws';
-import { WebSocket } from 'ws';
 
 const { values: options } = parseArgs({
   options: {
@@ -37,26 +36,18 @@ function storeCursor(cursor) {
   renameSync(`${options.cursor}.new`, options.cursor);
 }
 
-// A connection whose other end has vanished stays open by itself, so this socket closes when it hears nothing.
-class TimedSocket extends WebSocket {
-  constructor(...args) {
-    super(...args);
-    const timer = setTimeout(() => this.terminate(), Number(options.timeout));
-    this.on('message', () => timer.refresh());
-    this.on('close', () => clearTimeout(timer));
-  }
-}
-
 const key = process.env.MUSTER_KEY;
 let pause = 100;
 while (true) {
   const client = createClient({
     url: options.url,
-    webSocketImpl: TimedSocket,
     connectionParams: key ? { Authorization: `Bearer ${key}` } : {},
     keepAlive: options.timeout / 3,
     retryAttempts: 0, // its own retries would subscribe with the first cursor again, and repeat events
   });
+  // A connection whose other end has vanished stays open by itself, so the client closes it when it hears nothing.
+  const silence = setTimeout(() => client.terminate(), Number(options.timeout));
+  client.on('message', () => silence.refresh());
   try {
     let startsOver = since === null;
     for await (const { data, errors } of client.iterate({ query, variables: { since } })) {
@@ -72,8 +63,10 @@ while (true) {
   } catch (failure) {
     const [cause] = [failure].flat(); // GraphQL errors, an Error, or the event of a closed socket
     if (cause.extensions?.code === 'COMPACTED') since = null;
-    console.error('reconnecting:', cause.message ?? `closed with ${cause.code} ${cause.reason}`);
+    const reason = cause.message ?? `closed with ${cause.code} ${cause.reason}`;
+    console.error('reconnecting:', reason || 'the connection failed');
   }
+  clearTimeout(silence);
   await sleep(pause * (1 + Math.random()));
   pause = Math.min(2 * pause, 5000);
 }

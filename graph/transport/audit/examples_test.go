@@ -26,7 +26,7 @@ func installExamples(t *testing.T) string {
 	bundle, err := filepath.Abs("clients.mjs")
 	script, unread := os.ReadFile("apollo.mjs")
 	files := fstest.MapFS{"apollo.mjs": {Data: script}}
-	for _, name := range []string{"ws", "graphql-ws", "@apollo/client"} {
+	for _, name := range []string{"graphql-ws", "@apollo/client"} {
 		files["node_modules/"+name+"/package.json"] = &fstest.MapFile{Data: []byte(`{"exports": "./index.mjs"}`)}
 		files["node_modules/"+name+"/index.mjs"] = &fstest.MapFile{Data: fmt.Appendf(nil, "export * from %q", bundle)}
 	}

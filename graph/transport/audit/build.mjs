@@ -19,7 +19,7 @@ await build({
       export { createClient as createSSEClient } from 'graphql-sse';
       export { ApolloClient, HttpLink, InMemoryCache, gql } from '@apollo/client';
       export { serverAudits } from 'graphql-http';
-      export { buildSchema, findBreakingChanges, findDangerousChanges } from 'graphql';
+      export { BreakingChangeType, DangerousChangeType, buildSchema, findSchemaChanges } from 'graphql';
       export { default as WebSocket } from 'ws';`,
     resolveDir: '.',
   },
@@ -29,7 +29,7 @@ await build({
   lineLimit: 500,
   platform: 'node',
   format: 'esm',
-  target: 'node18',
+  target: 'node26',
   legalComments: 'none',
   logLevel: 'warning',
   banner: {

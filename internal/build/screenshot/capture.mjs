@@ -35,9 +35,9 @@ async function waitFor(expression) {
   throw new Error(`this never holds: ${expression}`);
 }
 
-// click uses the mouse on the first element that matches a selector and has a text.
+// click uses the mouse on the first element that matches a selector and begins with a text.
 async function click(selector, text = '') {
-  const element = `[...document.querySelectorAll('${selector}')].find((e) => e.innerText.trim() === '${text}')`;
+  const element = `[...document.querySelectorAll('${selector}')].find((e) => e.innerText.startsWith('${text}'))`;
   await waitFor(element);
   const expression = `${element}.getBoundingClientRect().toJSON()`;
   const { x, y } = (await call('Runtime.evaluate', { expression, returnByValue: true })).result.value;
@@ -46,23 +46,26 @@ async function click(selector, text = '') {
   }
 }
 
-// runTab runs the only operation of a tab, or the named one, and waits for a text on the page.
+// runTab runs the first operation of a tab, or the named one, and waits for a text on the page.
 async function runTab({ tab, operation, shows }) {
   await click('.graphiql-tab-button', tab);
   // GraphiQL reads the operation's name a moment after the tab's text, and would run the previous name until then.
   const tabState = `JSON.parse(localStorage['graphiql:tabState'] ?? null)`;
   await waitFor(`(s => s?.tabs[s.activeTabIndex].operationName)(${tabState}) === '${tab}'`);
-  await click('.graphiql-execute-button');
-  if (operation) await click('[role=menuitem]', operation);
+  if (operation) {
+    await click('button.graphiql-execute-button-operation');
+    await click('[role=menuitemradio] span', operation);
+  }
+  await click('.graphiql-execute-button-primary');
   await waitFor(`document.body.innerText.includes('${shows}')`);
 }
 
 async function preparePlayground() {
   await waitFor(`document.querySelector('.graphiql-query-editor .view-line')`);
   await runTab({ tab: 'Watch', shows: 'listening' });
-  await runTab({ tab: 'Launch', operation: 'Launch', shows: 'RUNNING' });
+  await runTab({ tab: 'Launch', shows: 'RUNNING' });
   await runTab({ tab: 'Register', shows: 'DEPLOYING' });
-  await runTab({ tab: 'Report', operation: 'Report', shows: 'DEPLOYING → RUNNING' });
+  await runTab({ tab: 'Report', shows: 'DEPLOYING → RUNNING' });
   await runTab({ tab: 'Report', operation: 'ReportCritical', shows: 'alive is CRITICAL' });
   await click('.graphiql-tab-button', 'Watch');
   await waitFor(`document.querySelector('.muster-events')`);

@@ -311,7 +311,7 @@ func (c *consoleSite) useAPI(b *tab) {
 	b.press("Open in the API page")
 	const frame = `frames[0]?.document.querySelector(%q)`
 	b.await(frame+`?.innerText.includes("NodeList")`, ".graphiql-query-editor")
-	evaluate[bool](b, frame+`.focus(), true`, "button.graphiql-execute-button")
+	evaluate[bool](b, frame+`.focus(), true`, "button.graphiql-execute-button-primary")
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.await(frame+`?.innerText.includes("light1")`, ".graphiql-response")
 	b.inspect("api")

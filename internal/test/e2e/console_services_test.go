@@ -237,7 +237,7 @@ func (s servicePages) inspectPlayground() {
 	b.do(chromedp.Click(`//button[normalize-space()="Watch"]`))
 	// GraphiQL reads the operation's name a moment after the tab's text, and would run the previous name until then.
 	b.await(`(s => s?.tabs[s.activeTabIndex].operationName)(JSON.parse(localStorage["graphiql:tabState"] ?? null)) === "Watch"`)
-	b.do(chromedp.Click(".graphiql-execute-button"))
+	b.do(chromedp.Click(".graphiql-execute-button-primary"))
 	b.shows(".muster-events", "listening")
 	id := s.registerReporter("queue", 1, model.CheckCritical, "the disk is full")
 	b.shows(".muster-health li", "problem · service "+string(id)+" (queue) is ")

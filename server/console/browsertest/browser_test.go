@@ -208,7 +208,7 @@ func screenshot(t *testing.T, ctx context.Context, name string) {
 }
 
 // execute is the button that runs an operation.
-const execute = `button.graphiql-execute-button`
+const execute = `button.graphiql-execute-button-primary`
 
 func TestConsole_InChromium(t *testing.T) {
 	site := serve(t, server.Options{Keyless: true, UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour})
@@ -231,7 +231,7 @@ func TestConsole_InChromium(t *testing.T) {
 
 	// The schema has arrived, so its introspection passed the server's limits.
 	do(t, ctx, chromedp.Click(`button[aria-label="Show Documentation Explorer"]`),
-		shows(".graphiql-plugin", "The API of muster"), shows(".graphiql-plugin", "mutation: Mutation"))
+		shows(".graphiql-plugin", "The API of muster"), shows(".graphiql-doc-explorer-schema-root-types", "Mutation"))
 	screenshot(t, ctx, "3-documentation")
 
 	do(t, ctx, openTab("Watch"), chromedp.Click(execute), shows(".graphiql-response", `"type": "SYNCED"`))

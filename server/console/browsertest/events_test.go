@@ -29,23 +29,26 @@ func TestPlayground_ListsEvents(t *testing.T) {
 	do(t, ctx, shows(events+" li:last-child", `"severity": "OK"`))
 	const docs = ".graphiql-doc-explorer"
 	do(t, ctx, chromedp.Click(`[aria-label="Show Documentation Explorer"]`), shows(docs, "Start here"))
-	do(t, ctx, holds(`[...document.querySelectorAll("`+docs+`-root-type")]
+	do(t, ctx, holds(`[...document.querySelectorAll("`+docs+`-schema-root-row")]
 		.filter(link => link.getBoundingClientRect().bottom < 300).length === 3`))
 	screenshot(t, ctx, "events")
-	do(t, ctx, chromedp.Click(`//a[text()="Mutation"]`), shows(docs, "Roles: NODE, REGISTRAR, OPERATOR, ADMIN"))
+	do(t, ctx, chromedp.Click(docs+"-schema-root-row:nth-child(2)"), shows(docs, "Roles: NODE, REGISTRAR, OPERATOR, ADMIN"))
 	screenshot(t, ctx, "roles")
 
 	do(t, ctx, chromedp.Click(events+" button"), shows(events, "4 events · ended"))
 	do(t, ctx, chromedp.Click(execute), shows(events, "4 events · listening"), shows(events+" li:last-child", "SYNCED"))
 
-	// The subscription goes on while the explorer builds a query in another tab.
+	// The subscription goes on while the query builder writes a query in another tab.
 	noList := holds(`!document.querySelector("` + events + `")`)
-	do(t, ctx, chromedp.Click(`[aria-label="Show GraphiQL Explorer"]`), chromedp.Click(".graphiql-tab-add"), noList)
+	do(t, ctx, chromedp.Click(`[aria-label="Show Query Builder"]`), chromedp.Click(".graphiql-tab-add"), noList)
 	site.register("", "meanwhile")
-	do(t, ctx, chromedp.Click(`[data-field-name="serverInfo"]`), chromedp.Click(`[data-field-name="epoch"]`),
+	const builder = ".graphiql-query-builder"
+	do(t, ctx, shows(builder, "more fields"), chromedp.Click(`[aria-label="Filter fields"]`), chromedp.KeyEvent("serverInfo"),
+		shows(builder, "serverInfo"), chromedp.Click(`[aria-label="Expand serverInfo"]`),
+		shows(builder, "epoch"), chromedp.Click(`[aria-label="Toggle epoch"]`),
 		shows(".graphiql-query-editor", "epoch"), tabHas("epoch"),
 		chromedp.Click(execute), shows(".graphiql-response", `"epoch": "`))
-	screenshot(t, ctx, "explorer")
+	screenshot(t, ctx, "query-builder")
 	do(t, ctx, openTab("Watch"), shows(events, "5 events · listening"), shows(events+" li:last-child", "meanwhile"))
 }
 

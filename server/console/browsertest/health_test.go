@@ -2,7 +2,6 @@ package browsertest_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"testing"
 
@@ -16,12 +15,6 @@ const (
 	healthStatus = ".muster-health [role=status]"
 )
 
-// runTab opens a tab with several operations, and runs the one that gives it its name.
-func runTab(name string) step {
-	return chromedp.Steps(openTab(name), chromedp.Click(execute),
-		chromedp.Click(fmt.Sprintf(`//*[@role="menuitem"][normalize-space()=%q]`, name)))
-}
-
 // followHealth runs the tabs beside the list of changes. Then it cuts the connection, and replaces the database.
 func followHealth(t *testing.T, ctx context.Context, site *site, relay *rebinder) {
 	listed := func(want ...string) {
@@ -32,7 +25,7 @@ func followHealth(t *testing.T, ctx context.Context, site *site, relay *rebinder
 			t.Errorf("the list has %q, want %q", got, want)
 		}
 	}
-	do(t, ctx, runTab("Launch"), shows(healthList, "PROVISIONING"))
+	do(t, ctx, openTab("Launch"), chromedp.Click(execute), shows(healthList, "PROVISIONING"))
 	do(t, ctx, openTab("Register"), chromedp.Click(execute), shows(".graphiql-response", `"id": "svc-1"`))
 	screenshot(t, ctx, "4-health")
 

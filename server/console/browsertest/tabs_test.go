@@ -10,7 +10,8 @@ import (
 	"github.com/muster-cloud/muster/server"
 )
 
-const tabNames = `[...document.querySelectorAll(".graphiql-tab-button")].map(button => button.innerText)`
+// tabNames leaves out the number of further operations that the open tab shows, as in "Launch +1".
+const tabNames = `[...document.querySelectorAll(".graphiql-tab-button")].map(button => button.innerText.split(" +")[0])`
 
 func TestPlayground_FitsALaptop(t *testing.T) {
 	site := serve(t, server.Options{})
@@ -29,8 +30,9 @@ func TestPlayground_FitsALaptop(t *testing.T) {
 		}
 	}
 
-	do(t, ctx, openTab("Launch"), chromedp.Click(execute),
-		chromedp.Click(`//*[@role="menuitem"][normalize-space()="Terminate"]`), shows(".graphiql-response", "NOT_FOUND"))
+	do(t, ctx, openTab("Launch"), chromedp.Click("button.graphiql-execute-button-operation"),
+		chromedp.Click(`//*[@role="menuitemradio"]//span[text()="Terminate"]`), shows(".graphiql-execute-button-name", "Terminate"),
+		chromedp.Click(execute), shows(".graphiql-response", "NOT_FOUND"))
 	if after := value[[]string](t, ctx, tabNames); !slices.Equal(after, names) {
 		t.Errorf("after a second operation the tabs are %q, want %q", after, names)
 	}

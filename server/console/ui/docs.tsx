@@ -1,6 +1,6 @@
 // build.mjs puts this file in the place of the first page of GraphiQL's documentation pane.
 import { SchemaDocumentation as Original, TypeLink } from '@graphiql/plugin-doc-explorer';
-import { TypeIcon } from '@graphiql/react';
+import { MarkdownContent } from '@graphiql/react';
 import type { GraphQLSchema } from 'graphql';
 import type { ReactNode } from 'react';
 
@@ -13,6 +13,7 @@ const coreTypes = [
 ];
 
 // SchemaDocumentation adds links to the core's types, which are hard to find in the alphabetical list of all types.
+// It also adds the schema's description, which GraphiQL leaves out.
 export function SchemaDocumentation({ schema }: { schema: GraphQLSchema }): ReactNode {
   const link = (name: string): ReactNode => {
     const type = schema.getType(name);
@@ -21,16 +22,14 @@ export function SchemaDocumentation({ schema }: { schema: GraphQLSchema }): Reac
   return (
     <>
       <div className="muster-core-types">
-        <div className="graphiql-doc-explorer-section-title">
-          <TypeIcon />
-          Core Types
-        </div>
-        <div className="graphiql-doc-explorer-section-content">
-          {coreTypes.map((names) => (
-            <div key={names[0]}>{names.map(link)}</div>
-          ))}
-        </div>
+        <div className="graphiql-doc-explorer-schema-section-header">Core types</div>
+        {coreTypes.map((names) => (
+          <p key={names[0]}>{names.map(link)}</p>
+        ))}
       </div>
+      <MarkdownContent type="description" className="muster-description">
+        {schema.description ?? ''}
+      </MarkdownContent>
       <Original schema={schema} />
     </>
   );

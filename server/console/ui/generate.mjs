@@ -4,7 +4,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { codegen } from '@graphql-codegen/core';
 import * as operationsPlugin from '@graphql-codegen/typescript-operations';
-import * as typesPlugin from '@graphql-codegen/typescript';
 import { buildASTSchema, getNamedType, parse, print, separateOperations, validate } from 'graphql';
 import { format, resolveConfig } from 'prettier';
 
@@ -20,10 +19,8 @@ const types = await codegen({
   filename: 'operations.ts',
   schema: schemaText,
   documents: [{ document }],
-  pluginMap: { operations: operationsPlugin, types: typesPlugin },
+  pluginMap: { operations: operationsPlugin },
   config: {
-    skipTypename: true,
-    enumsAsTypes: true,
     disableDescriptions: true,
     strictScalars: true,
     scalars: {
@@ -36,9 +33,8 @@ const types = await codegen({
       Int64: 'number',
       Map: 'Record<string, string>',
     },
-    onlyOperationTypes: true,
   },
-  plugins: [{ types: {} }, { operations: {} }],
+  plugins: [{ operations: {} }],
 });
 
 // inThePast returns a query with its fields moved below stateAt, or null when State lacks one of them.
@@ -47,7 +43,7 @@ function inThePast(single, operation) {
   const stateAt = { ...wrapper.selectionSet.selections[0], selectionSet: operation.selectionSet };
   const moved = {
     ...operation,
-    variableDefinitions: [...wrapper.variableDefinitions, ...operation.variableDefinitions],
+    variableDefinitions: [...wrapper.variableDefinitions, ...(operation.variableDefinitions ?? [])],
     selectionSet: { kind: 'SelectionSet', selections: [stateAt] },
   };
   const past = { ...single, definitions: single.definitions.map((d) => (d === operation ? moved : d)) };

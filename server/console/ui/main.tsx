@@ -1,13 +1,12 @@
 import { api, headersOf, reasonOf, type Session, socketOf } from './session';
 import { Fragment, type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
 import { createRoot } from 'react-dom/client';
-import { GraphiQL, HISTORY_PLUGIN } from 'graphiql';
-import { explorerPlugin } from '@graphiql/plugin-explorer';
-import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
+import { GraphiQL, HISTORY_PLUGIN, QUERY_BUILDER_PLUGIN } from 'graphiql';
+import { createTransport, type Transport } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
 import { EditorFocus } from './editor_focus';
-import { dark, EditorOptions } from './editor_options';
+import { EditorOptions } from './editor_options';
 import { EventList } from './events';
 import { type Entry, Gate } from './gate';
 import { HealthList } from './health';
@@ -55,7 +54,7 @@ function explained(client: Client): Client {
 }
 
 interface Connection {
-  fetcher: Fetcher;
+  transport: Transport;
   subscriptions: Subscriptions;
   close: () => void;
 }
@@ -75,21 +74,23 @@ function connect(session: Session, ended: Entry['onEnd']): Connection {
     },
   });
   const subscriptions = new Subscriptions(explained(wsClient));
-  const send = createGraphiQLFetcher({
+  const http = createTransport({
     url: api.href,
     headers,
-    wsClient: subscriptions.editorClient(),
+    supportedMethods: ['POST'], // otherwise GraphiQL asks the server with OPTIONS
+    subscriptionClient: subscriptions.editorClient(),
     fetch: async (url, init) => {
       const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
       if (response.status === 401) ended(session, await reasonOf(response.clone()));
       return response;
     },
   });
-  const fetcher: Fetcher = (request, options) => {
+  const send: Transport['send'] = (request) => {
     if (request.operationName !== 'IntrospectionQuery') subscriptions.discard(); // the result replaces the list
-    return send(request, options);
+    return http.send(request);
   };
-  return { fetcher, subscriptions, close: () => void wsClient.dispose() };
+  const transport = { url: http.url, method: http.method, supportedMethods: http.supportedMethods, send };
+  return { transport, subscriptions, close: () => void wsClient.dispose() };
 }
 
 const tabs = [
@@ -104,15 +105,16 @@ const tabs = [
   { query: history },
 ];
 
-const plugins = [explorerPlugin(), HISTORY_PLUGIN];
+const plugins = [QUERY_BUILDER_PLUGIN, HISTORY_PLUGIN];
 
 // The console shows this page in a frame, and may hand it an operation.
 const framed = parent !== window;
 const handed = (frameElement as HTMLElement | null)?.dataset ?? {};
 
+const dark = matchMedia('(prefers-color-scheme: dark)');
 const consoleRoot = frameElement?.ownerDocument.documentElement;
 
-// consoleTheme returns the colours of the console around this page. Monaco does not follow a change by itself.
+// consoleTheme returns the colours of the console around this page.
 function consoleTheme(): 'light' | 'dark' | undefined {
   const chosen = consoleRoot?.dataset.theme;
   if (chosen === undefined || chosen === 'light' || chosen === 'dark') return chosen;
@@ -129,17 +131,8 @@ function onTheme(changed: () => void): () => void {
   };
 }
 
-// GraphiQL gives the role of a tab to list items that contain two buttons, which screen readers then cannot reach.
-new MutationObserver(() => {
-  for (const item of document.querySelectorAll('.graphiql-tabs[role], .graphiql-tab[aria-selected]')) {
-    item.querySelector(':scope > button')?.setAttribute('aria-current', item.getAttribute('aria-selected') ?? 'false');
-    item.removeAttribute('role');
-    item.removeAttribute('aria-selected');
-  }
-}).observe(document.body, { subtree: true, childList: true, attributeFilter: ['aria-selected'] });
-
 function Identity({ session, onSignOut }: Entry): ReactNode {
-  if (!session.key || framed) return null;
+  if (!session.key) return null;
   return (
     <span className="muster-identity">
       <span title={session.until ? `until ${session.until.slice(0, 19)}Z` : undefined}>
@@ -152,6 +145,17 @@ function Identity({ session, onSignOut }: Entry): ReactNode {
   );
 }
 
+// Brand takes the place of GraphiQL's logo in the top bar.
+function Brand(entry: Entry): ReactNode {
+  if (framed) return null;
+  return (
+    <>
+      <h1 className="muster-logo">muster</h1>
+      <Identity {...entry} />
+    </>
+  );
+}
+
 // Editor is GraphiQL for a session. Its editor of headers is left out: a key that was typed there would stay in the
 // browser.
 function Editor(entry: Entry): ReactNode {
@@ -161,7 +165,8 @@ function Editor(entry: Entry): ReactNode {
   const theme = useSyncExternalStore(onTheme, consoleTheme);
   return (
     <GraphiQL
-      fetcher={connection.fetcher}
+      transport={connection.transport}
+      brand={<Brand {...entry} />}
       defaultTabs={handed.query ? [{ query: handed.query, variables: handed.variables }, ...tabs] : tabs}
       defaultQuery={look}
       initialQuery={handed.query}
@@ -173,10 +178,6 @@ function Editor(entry: Entry): ReactNode {
       showPersistHeadersSettings={false}
       schemaDescription
     >
-      <GraphiQL.Logo>
-        <Identity {...entry} />
-        {!framed && <h1 className="muster-logo">muster</h1>}
-      </GraphiQL.Logo>
       <GraphiQL.Footer>
         <EventList subscriptions={connection.subscriptions} />
       </GraphiQL.Footer>

@@ -1,3 +1,4 @@
+import type { SubscriptionClient } from '@graphiql/toolkit';
 import type { Client, SubscribePayload } from 'graphql-ws';
 import { batchNewest } from './batch';
 
@@ -25,6 +26,11 @@ function errorsOf(cause: unknown): unknown {
   return cause instanceof Error ? [{ message: cause.message }] : cause;
 }
 
+const noResults: AsyncIterableIterator<never> = {
+  next: () => Promise.resolve({ done: true, value: undefined }),
+  [Symbol.asyncIterator]: () => noResults,
+};
+
 // Subscriptions runs at most one subscription for each tab. GraphiQL would end it when another tab is opened.
 export class Subscriptions {
   private activeTab = '';
@@ -43,13 +49,11 @@ export class Subscriptions {
   }
 
   // editorClient returns the client for GraphiQL, to which each subscription seems to end at once.
-  editorClient(): Client {
+  editorClient(): SubscriptionClient {
     return {
-      ...this.client,
-      subscribe: (payload, sink) => {
-        this.start(payload);
-        sink.complete();
-        return () => undefined;
+      iterate: (request) => {
+        this.start(request);
+        return noResults;
       },
     };
   }

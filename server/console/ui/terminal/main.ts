@@ -36,7 +36,7 @@ let keyDown = false;
 addEventListener('keydown', () => (keyDown = true), true);
 addEventListener('keyup', () => (keyDown = false), true);
 terminal.textarea?.addEventListener('input', (event) => {
-  const { inputType, data } = event as InputEvent;
+  const { inputType, data } = event;
   if (!keyDown && inputType === 'insertText' && data) terminal.input(data);
 });
 

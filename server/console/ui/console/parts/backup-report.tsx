@@ -4,7 +4,7 @@ import * as api from '../operations';
 import { useQuery } from '../query';
 import { pollEvery } from './resource';
 
-type Status = api.BackupReportQuery['backupStatus'];
+type Status = api.BackupReportQuery['backupStatus'] | undefined;
 
 export const useBackupStatus = (): Status =>
   useQuery(api.BackupReport, {}, (update) => update.accessChanged, pollEvery).data?.backupStatus;

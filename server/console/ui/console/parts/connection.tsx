@@ -24,7 +24,7 @@ export function LiveStatus(): ReactNode {
 
 function Lost(): ReactNode {
   const { present } = useConsole();
-  useSeconds();
+  const now = useSeconds();
   return (
     <div className="banner lost">
       <span role="alert">
@@ -32,7 +32,7 @@ function Lost(): ReactNode {
         {present.error} The page continues by itself when the server answers.
       </span>{' '}
       {present.why ? (
-        <b>What you see is {span(Date.now() - present.lostAt)} old.</b>
+        <b>What you see is {span(Math.max(now - present.lostAt, 0))} old.</b>
       ) : (
         'A proxy in front of it must forward the headers Upgrade and Connection.'
       )}

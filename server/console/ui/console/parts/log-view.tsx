@@ -29,17 +29,18 @@ function levelOf(text: string): string | undefined {
 
 const Line = memo(function Line({ line, search }: { line: LogLine; search: string }): ReactNode {
   let match = line.text.toLowerCase().indexOf(search); // from the start of the next span
-  const spans = line.spans.map(({ text, hue, bold, faint }, k) => {
+  const spans: ReactNode[] = [];
+  for (const { text, hue, bold, faint } of line.spans) {
     const [from, to] = [Math.max(match, 0), Math.max(match + search.length, 0)];
     match -= text.length;
-    return (
-      <span key={k} data-hue={hue} className={bold ? 'log-bold' : faint ? 'log-faint' : undefined}>
+    spans.push(
+      <span key={spans.length} data-hue={hue} className={bold ? 'log-bold' : faint ? 'log-faint' : undefined}>
         {text.slice(0, from)}
         {text.slice(from, to) && <mark>{text.slice(from, to)}</mark>}
         {text.slice(to)}
-      </span>
+      </span>,
     );
-  });
+  }
   return (
     <div className={levelOf(line.text)}>
       {line.time && (
@@ -69,12 +70,16 @@ interface Props {
 export function LogView({ lines, selection, drawn = firstLines, tools, notes, onSearch }: Props): ReactNode {
   const [typed, setTyped] = useState('');
   const [frozen, setFrozen] = useState<LogLine[] | null>(null); // null: it follows
+  const [lastSelection, setLastSelection] = useState(selection);
+  if (selection !== lastSelection) {
+    setLastSelection(selection);
+    setFrozen(null);
+  }
   const search = useDeferredValue(typed).toLowerCase();
   const found = (frozen ?? lines).filter((line) => line.text.toLowerCase().includes(search));
   const view = useRef<HTMLDivElement>(null);
   const followed = useRef(0); // the position at which it last followed
   useRestOfWindow(view);
-  useLayoutEffect(() => setFrozen(null), [selection]);
   useLayoutEffect(() => {
     if (frozen || !view.current) return;
     view.current.scrollTo(0, view.current.scrollHeight);

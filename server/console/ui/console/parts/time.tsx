@@ -3,9 +3,9 @@ import { useConsole } from '../context';
 import { moment, span } from '../format';
 
 const listeners = new Set<() => void>();
-let ticks = 0;
+let tickedAt = Date.now();
 setInterval(() => {
-  ticks++;
+  tickedAt = Date.now();
   for (const listener of listeners) listener();
 }, 1000);
 
@@ -14,8 +14,8 @@ function subscribe(listener: () => void): () => void {
   return () => listeners.delete(listener);
 }
 
-// useSeconds draws the caller again each second.
-export const useSeconds = (): number => useSyncExternalStore(subscribe, () => ticks);
+// useSeconds draws the caller again each second, and returns the browser's time of that moment in milliseconds.
+export const useSeconds = (): number => useSyncExternalStore(subscribe, () => tickedAt);
 
 // Ago shows how far a time is from the one that the pages show.
 export function Ago({ at }: { at?: string | null }): ReactNode {

@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useRef, useState } from 'react';
+import { type ReactNode, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
 import { messageOf } from '../../session';
 import type { Client } from '../client';
@@ -87,7 +87,11 @@ function Menu({ all, chosen, edits, choose }: MenuProps): ReactNode {
 function useGroup(all: Record<string, Group>): [string, (key: string) => void] {
   const asked = useRoute().params.get('group');
   const [chosen, setChosen] = useState(asked);
-  useEffect(() => setChosen(asked), [asked]);
+  const [lastAsked, setLastAsked] = useState(asked);
+  if (asked !== lastAsked) {
+    setLastAsked(asked);
+    setChosen(asked);
+  }
   const keys = Object.keys(all);
   const choose = (key: string): void => {
     flushSync(() => setChosen(key));

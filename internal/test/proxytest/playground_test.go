@@ -54,7 +54,7 @@ func shows(element, pattern string) step {
 
 // subscribe signs in with a link, runs a query and starts a subscription.
 func subscribe(link string) step {
-	const execute = "button.graphiql-execute-button"
+	const execute = "button.graphiql-execute-button-primary"
 	return chromedp.Steps(
 		chromedp.Navigate(link), shows(".muster-identity", "ADMIN"),
 		chromedp.WaitVisible(".graphiql-query-editor .view-line"),

@@ -78,10 +78,9 @@ func (d *differ) definition(was, is *ast.Definition) {
 	switch was.Kind {
 	case ast.Enum:
 		d.names(valuesOf(was), valuesOf(is), func(v string) {
-			d.add("VALUE_REMOVED_FROM_ENUM", was.Name+"."+v, "%s was removed from enum type %s.", v, was.Name)
+			d.add("VALUE_REMOVED_FROM_ENUM", was.Name+"."+v, "Enum value %s.%s was removed.", was.Name, v)
 		}, func(v string) {
-			d.add("VALUE_ADDED_TO_ENUM", was.Name+"."+v,
-				"%s was added to enum type %s.", v, was.Name)
+			d.add("VALUE_ADDED_TO_ENUM", was.Name+"."+v, "Enum value %s.%s was added.", was.Name, v)
 		})
 	case ast.Union:
 		d.names(was.Types, is.Types, func(t string) {
@@ -119,20 +118,34 @@ func (d *differ) input(was, is *ast.Definition) {
 		case was.Fields.ForName(f.Name) != nil:
 		case f.Type.NonNull && f.DefaultValue == nil:
 			d.add("REQUIRED_INPUT_FIELD_ADDED", was.Name+"."+f.Name,
-				"A required field %s on input type %s was added.", f.Name, was.Name)
+				"A required field %s.%s was added.", was.Name, f.Name)
 		default:
 			d.add("OPTIONAL_INPUT_FIELD_ADDED", was.Name+"."+f.Name,
-				"An optional field %s on input type %s was added.", f.Name, was.Name)
+				"An optional field %s.%s was added.", was.Name, f.Name)
 		}
 	}
 	for _, old := range was.Fields {
 		f := is.Fields.ForName(old.Name)
 		if f == nil {
-			d.add("FIELD_REMOVED", was.Name+"."+old.Name, "%s.%s was removed.", was.Name, old.Name)
+			d.add("FIELD_REMOVED", was.Name+"."+old.Name, "Field %s.%s was removed.", was.Name, old.Name)
 		} else if !safeInput(old.Type, f.Type) {
 			d.add("FIELD_CHANGED_KIND", was.Name+"."+old.Name,
-				"%s.%s changed type from %s to %s.", was.Name, old.Name, old.Type, f.Type)
+				"Field %s.%s changed type from %s to %s.", was.Name, old.Name, old.Type, f.Type)
+		} else {
+			name := was.Name + "." + old.Name
+			d.defaultValue("INPUT_FIELD_DEFAULT_VALUE_CHANGE", name, name, old.DefaultValue, f.DefaultValue)
 		}
+	}
+}
+
+// defaultValue reports a default that was removed or changed. name is that of its argument or input field.
+func (d *differ) defaultValue(kind, subject, name string, was, is *ast.Value) {
+	switch {
+	case was == nil:
+	case is == nil:
+		d.add(kind, subject, "%s defaultValue was removed.", name)
+	case literal(was) != literal(is):
+		d.add(kind, subject, "%s has changed defaultValue from %s to %s.", name, literal(was), literal(is))
 	}
 }
 
@@ -140,66 +153,70 @@ func (d *differ) fields(was, is *ast.Definition) {
 	for _, old := range was.Fields {
 		f := is.Fields.ForName(old.Name)
 		if f == nil {
-			d.add("FIELD_REMOVED", was.Name+"."+old.Name, "%s.%s was removed.", was.Name, old.Name)
+			d.add("FIELD_REMOVED", was.Name+"."+old.Name, "Field %s.%s was removed.", was.Name, old.Name)
 			continue
 		}
 		d.arguments(was.Name+"."+old.Name, old.Arguments, f.Arguments)
 		if !safeOutput(old.Type, f.Type) {
 			d.add("FIELD_CHANGED_KIND", was.Name+"."+old.Name,
-				"%s.%s changed type from %s to %s.", was.Name, old.Name, old.Type, f.Type)
+				"Field %s.%s changed type from %s to %s.", was.Name, old.Name, old.Type, f.Type)
 		}
 	}
 }
 
 func (d *differ) arguments(of string, was, is ast.ArgumentDefinitionList) {
 	for _, old := range was {
-		a := is.ForName(old.Name)
-		switch {
-		case a == nil:
-			d.add("ARG_REMOVED", of, "%s arg %s was removed.", of, old.Name)
-		case !safeInput(old.Type, a.Type):
-			d.add("ARG_CHANGED_KIND", of, "%s arg %s has changed type from %s to %s.", of, old.Name, old.Type, a.Type)
-		case old.DefaultValue == nil:
-		case a.DefaultValue == nil:
-			d.add("ARG_DEFAULT_VALUE_CHANGE", of, "%s arg %s defaultValue was removed.", of, old.Name)
-		case literal(old.DefaultValue) != literal(a.DefaultValue):
-			d.add("ARG_DEFAULT_VALUE_CHANGE", of, "%s arg %s has changed defaultValue from %s to %s.",
-				of, old.Name, literal(old.DefaultValue), literal(a.DefaultValue))
+		if a := is.ForName(old.Name); a == nil {
+			d.add("ARG_REMOVED", of, "Argument %s(%s:) was removed.", of, old.Name)
+		} else {
+			d.argument(of, old, a)
 		}
 	}
 	for _, a := range is {
 		switch {
 		case was.ForName(a.Name) != nil:
 		case a.Type.NonNull && a.DefaultValue == nil:
-			d.add("REQUIRED_ARG_ADDED", of, "A required arg %s on %s was added.", a.Name, of)
+			d.add("REQUIRED_ARG_ADDED", of, "A required argument %s(%s:) was added.", of, a.Name)
 		default:
-			d.add("OPTIONAL_ARG_ADDED", of, "An optional arg %s on %s was added.", a.Name, of)
+			d.add("OPTIONAL_ARG_ADDED", of, "An optional argument %s(%s:) was added.", of, a.Name)
 		}
 	}
 }
 
+// argument compares two versions of an argument of a field or directive.
+func (d *differ) argument(of string, was, is *ast.ArgumentDefinition) {
+	name := of + "(" + was.Name + ":)"
+	if !safeInput(was.Type, is.Type) {
+		d.add("ARG_CHANGED_KIND", of, "Argument %s has changed type from %s to %s.", name, was.Type, is.Type)
+		return
+	}
+	d.defaultValue("ARG_DEFAULT_VALUE_CHANGE", of, name, was.DefaultValue, is.DefaultValue)
+}
+
 func (d *differ) directive(was, is *ast.DirectiveDefinition) {
 	if is == nil {
-		d.add("DIRECTIVE_REMOVED", "@"+was.Name, "%s was removed.", was.Name)
+		d.add("DIRECTIVE_REMOVED", "@"+was.Name, "Directive @%s was removed.", was.Name)
 		return
 	}
 	for _, a := range is.Arguments {
 		if was.Arguments.ForName(a.Name) == nil && a.Type.NonNull && a.DefaultValue == nil {
 			d.add("REQUIRED_DIRECTIVE_ARG_ADDED", "@"+was.Name,
-				"A required arg %s on directive %s was added.", a.Name, was.Name)
+				"A required argument @%s(%s:) was added.", was.Name, a.Name)
 		}
 	}
 	for _, old := range was.Arguments {
-		if is.Arguments.ForName(old.Name) == nil {
-			d.add("DIRECTIVE_ARG_REMOVED", "@"+was.Name, "%s was removed from %s.", old.Name, was.Name)
+		if a := is.Arguments.ForName(old.Name); a == nil {
+			d.add("DIRECTIVE_ARG_REMOVED", "@"+was.Name, "Argument @%s(%s:) was removed.", was.Name, old.Name)
+		} else {
+			d.argument("@"+was.Name, old, a)
 		}
 	}
 	if was.IsRepeatable && !is.IsRepeatable {
-		d.add("DIRECTIVE_REPEATABLE_REMOVED", "@"+was.Name, "Repeatable flag was removed from %s.", was.Name)
+		d.add("DIRECTIVE_REPEATABLE_REMOVED", "@"+was.Name, "Repeatable flag was removed from @%s.", was.Name)
 	}
 	for _, location := range was.Locations {
 		if !slices.Contains(is.Locations, location) {
-			d.add("DIRECTIVE_LOCATION_REMOVED", "@"+was.Name, "%s was removed from %s.", location, was.Name)
+			d.add("DIRECTIVE_LOCATION_REMOVED", "@"+was.Name, "%s was removed from @%s.", location, was.Name)
 		}
 	}
 }

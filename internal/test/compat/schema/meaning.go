@@ -7,8 +7,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 )
 
-// meaning returns changes of behaviour that the types don't show: other defaults, narrower access to fields, and new
-// error codes.
+// meaning returns changes of behaviour that the types don't show: narrower access to fields, and new error codes.
 func meaning(old, now *ast.Schema) []Change {
 	d := &differ{}
 	for _, name := range sortedKeys(old.Types) {
@@ -18,7 +17,6 @@ func meaning(old, now *ast.Schema) []Change {
 		}
 		for _, f := range was.Fields {
 			if same := is.Fields.ForName(f.Name); same != nil {
-				d.defaults(name, f, same)
 				d.access(name, f, same)
 			}
 		}
@@ -29,21 +27,6 @@ func meaning(old, now *ast.Schema) []Change {
 		}
 	}
 	return d.found
-}
-
-// defaults compares the default of an input field, which graphql-js doesn't check.
-func (d *differ) defaults(of string, was, is *ast.FieldDefinition) {
-	if was.DefaultValue == nil {
-		return
-	}
-	before, after := literal(was.DefaultValue), "none"
-	if is.DefaultValue != nil {
-		after = literal(is.DefaultValue)
-	}
-	if before != after {
-		d.add("INPUT_DEFAULT_VALUE_CHANGE", of+"."+was.Name,
-			"%s.%s changed its default from %s to %s.", of, was.Name, before, after)
-	}
 }
 
 // access reports the roles that can no longer use a field.

@@ -49,7 +49,7 @@ func literal(v *ast.Value) string {
 		parts = append(parts, text)
 	}
 	if v.Kind == ast.ObjectValue {
-		return "{" + strings.Join(parts, ", ") + "}"
+		return "{ " + strings.Join(parts, ", ") + " }"
 	}
 	return "[" + strings.Join(parts, ", ") + "]"
 }

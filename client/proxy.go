@@ -53,10 +53,12 @@ func (c *Client) diverted(response *http.Response) error {
 }
 
 // swallowed returns an error if the server has received a WebSocket handshake as a plain request, and nil otherwise.
-// The handshake is valid, so the server has no other reason to refuse it with 400.
+// The handshake is valid, so the server has no other reason to refuse it with 400 (the header Connection is missing)
+// or 426 (the header Upgrade is missing).
 func (c *Client) swallowed(response *http.Response, refused *graphql.HTTPError) error {
 	fromServer := hasCode(refused) || response.Header.Get("Sec-WebSocket-Version") != ""
-	if response.StatusCode != http.StatusBadRequest || !fromServer {
+	lacksHeader := response.StatusCode == http.StatusBadRequest || response.StatusCode == http.StatusUpgradeRequired
+	if !lacksHeader || !fromServer {
 		return nil
 	}
 	return &model.Error{Code: model.Unavailable, Err: ErrNoWebSocket, Message: fmt.Sprintf(

@@ -18,7 +18,7 @@ if [ ! -x "$dir/muster" ]; then
 	source=$(mktemp -d)
 	trap 'rm -rf "$source"' EXIT
 	git archive "$commit" | tar --extract --directory="$source"
-	# One release imports a version of this library that Go 1.27 cannot compile. It gets that of the later releases.
+	# Go 1.27 cannot compile version 0 of this library, which e1b7151 imports. Use the version of the later releases.
 	if grep -q 'go-json-experiment/json v0\S*$' "$source/go.mod"; then
 		go -C "$source" get github.com/go-json-experiment/json@v1.27.2
 	fi

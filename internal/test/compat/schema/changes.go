@@ -138,7 +138,7 @@ func (d *differ) input(was, is *ast.Definition) {
 	}
 }
 
-// defaultValue reports a default that was removed or changed. name is that of its argument or input field.
+// defaultValue reports if the argument or input field called name has lost its default, or has another one.
 func (d *differ) defaultValue(kind, subject, name string, was, is *ast.Value) {
 	switch {
 	case was == nil:

@@ -17,7 +17,7 @@ const modulePath = "github.com/muster-cloud/muster"
 // source tree as a release. The program knows the version.
 func TestPackages_Version(t *testing.T) {
 	// Each run has a version of its own, because Go caches a version for good.
-	version := "0.12.0-test.t" + time.Now().UTC().Format("20060102150405")
+	version := "0.13.0-test.t" + time.Now().UTC().Format("20060102150405")
 	proxy, programs := t.TempDir(), t.TempDir()
 	writeModule(t, filepath.Join(proxy, modulePath, "@v"), "v"+version)
 	cache := strings.TrimSpace(command(t, "go", "env", "GOMODCACHE"))

@@ -56,3 +56,18 @@ func TestServer_ExpiredLease(t *testing.T) {
 		r.compare(t, o.dir, "lease", outages)
 	})
 }
+
+// TestServer_Labels finds services by their labels, and the maintenance that a selector has set.
+func TestServer_Labels(t *testing.T) {
+	since(t, withLabels, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		const fields = "name address labels entries { key } maintenance { reason since until }"
+		rack := o.ask([]byte(`{"query": "{ services(filter: {labels: {rack: \"7\"}}) { nodes { ` + fields + ` } } }"}`))
+		for n := range 2 {
+			if reason := field(rack, "services", "nodes", n, "maintenance", "reason"); reason != "new switch" {
+				t.Errorf("reason of the maintenance of service %d = %v, want new switch", n, reason)
+			}
+		}
+		r.compare(t, o.dir, "labels", rack)
+	})
+}

@@ -115,6 +115,7 @@ extend_single_server() { :; }
 extend_instances() { :; }
 extend_external() { :; }
 extend_apps() { :; }
+extend_labels() { :; }
 extend_projects() { :; }
 extend_updates() { :; }
 extend_without_agent() { :; }

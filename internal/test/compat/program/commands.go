@@ -46,6 +46,7 @@ func samples() [][]string {
 		{"10.0.0.1"},
 		{"NET_RAW"},
 		{"a:/b"},
+		{"VOLUME_SHARED", "VOLUME_SHARED:shop.rows", "APP_STILL_SERVES", "MIGRATION_INTERRUPTED"},
 	}
 }
 

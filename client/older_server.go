@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -89,17 +88,12 @@ type adapting struct {
 	documents *documents
 }
 
-// MakeRequest implements graphql.Client. It never adapts an operation that can cause a risk, because neither the client
-// nor an older server would then guard against that risk.
+// MakeRequest implements graphql.Client.
 func (a adapting) MakeRequest(ctx context.Context, req *graphql.Request, resp *graphql.Response) error {
 	for {
 		sent := *req
 		sent.Query = a.documents.adapted(req.Query)
 		err := a.Client.MakeRequest(ctx, &sent, resp)
-		if slices.ContainsFunc(graphQLErrors(err), olderschema.LacksRisks) {
-			return model.Errorf(model.Invalid, "nothing has changed, because the server is too old to refuse risks, "+
-				"such as the loss of data; upgrade the server to muster 0.12.0 or later")
-		}
 		if err == nil || !a.documents.reduce(req.Query, sent.Query, graphQLErrors(err)) {
 			nameUnknownInputs(graphQLErrors(err))
 			return err

@@ -166,7 +166,7 @@ func TestGraph_DescribesAFreshCluster(t *testing.T) {
 	data := api.mustExecute(t, `{
 		instanceTypes { type cpuLimit memLimitMb }
 		clusterHealth {
-			status revision nodes { status count } instances { status count }
+			severity revision nodes { status count } instances { status count }
 			conditions { name status reason since until }
 			brake { state reason since releasesAt }
 		}
@@ -176,7 +176,7 @@ func TestGraph_DescribesAFreshCluster(t *testing.T) {
 		}
 		node(id: "n1") {
 			uid status statusSince lastSeen desiredRevision
-			unhealthyBecause { reason lastBeat silence missedBeats clockSkew exitCode }
+			why { evidence { reason lastBeat silence missedBeats clockSkew exitCode } }
 			free { cpuPercent memoryMb instances }
 		}
 		changes {
@@ -189,7 +189,7 @@ func TestGraph_DescribesAFreshCluster(t *testing.T) {
 	wantContains(t, data,
 		`"brake":{"state":"CLEAR","reason":"it has never been active","since":null,"releasesAt":null}`)
 	wantContains(t, data, `"heartbeatInterval":"10s"`) // the default
-	wantContains(t, data, `"unhealthyBecause":null`)
+	wantContains(t, data, `"evidence":null`)
 	wantContains(t, data, `"instances":253`)   // the free addresses in the node's /24 subnet
 	wantContains(t, data, `"actor":"node n1"`) // of the registration
 }

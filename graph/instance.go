@@ -100,10 +100,6 @@ func (r *mutationResolver) TerminateInstance(
 	return &generated.TerminateInstancePayload{Instance: instance, Revision: revision}, err
 }
 
-func (r *instanceResolver) UnhealthyBecause(ctx context.Context, instance *model.Instance) (*model.Evidence, error) {
-	return r.at(ctx).Heartbeats.InstanceEvidence(instance), nil
-}
-
 func (r *instanceResolver) PendingBecause(
 	ctx context.Context, instance *model.Instance, first *int,
 ) ([]*model.Refusal, error) {

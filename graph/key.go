@@ -39,7 +39,7 @@ func (r *mutationResolver) CreateAccessKey(ctx context.Context, input model.Crea
 }
 
 func (r *mutationResolver) RevokeAccessKey(ctx context.Context, input generated.RevokeAccessKeyInput) (*generated.RevokeAccessKeyPayload, error) {
-	k, revision, err := r.registry.Access.RevokeAccessKey(ctx, model.KeyID(input.ID))
+	k, revision, err := r.registry.Access.RevokeAccessKey(ctx, model.KeyID(input.ID), input.Acknowledge...)
 	return &generated.RevokeAccessKeyPayload{AccessKey: k, Revision: revision}, err
 }
 

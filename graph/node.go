@@ -85,10 +85,6 @@ func (r *mutationResolver) ForgetNode(ctx context.Context, input generated.Forge
 	return &generated.ForgetNodePayload{Node: n, Revision: revision}, err
 }
 
-func (r *nodeResolver) UnhealthyBecause(ctx context.Context, n *model.Node) (*model.Evidence, error) {
-	return r.at(ctx).Heartbeats.NodeEvidence(n), nil
-}
-
 func (r *nodeResolver) LastSeen(ctx context.Context, n *model.Node) (*time.Time, error) {
 	if at := r.at(ctx).Heartbeats.LastSeen(n); !at.IsZero() || !r.at(ctx).Insight.IsPast() {
 		return &at, nil

@@ -65,10 +65,6 @@ func (r *registrationResolver) Stale(_ context.Context, e *model.Entry) (bool, e
 	return e.Status == model.EntryStale, nil
 }
 
-func (r *serviceResolver) NotRegisteredBecause(ctx context.Context, s *model.Service) (string, error) {
-	return r.at(ctx).Discovery.NotRegistered(s), nil
-}
-
 func (r *serviceResolver) Withheld(ctx context.Context, s *model.Service) (bool, error) {
 	return r.at(ctx).Discovery.IsWithheld(s), nil
 }

@@ -18,8 +18,12 @@ func NewSchema(r *registry.Registry) graphql.ExecutableSchema {
 	rules := parseDeployerRules()
 	describeRoles(schema, rules)
 	return generated.NewExecutableSchema(generated.Config{
-		Schema:     schema,
-		Resolvers:  &Resolver{r},
-		Directives: generated.DirectiveRoot{Auth: gate{r, schema, rules}.auth, Sensitive: hideSensitive},
+		Schema:    schema,
+		Resolvers: &Resolver{r},
+		Directives: generated.DirectiveRoot{
+			Auth:      gate{r, schema, rules}.auth,
+			NonEmpty:  refuseEmpty,
+			Sensitive: hideSensitive,
+		},
 	})
 }

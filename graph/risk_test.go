@@ -35,6 +35,7 @@ func riskyMutations() map[string]string {
 		"launchInstance":  `{name: "dev", type: NANO, CONSENT}`,
 		"updateInstance":  `{id: "dev", CONSENT}`,
 		"cancelOperation": `{id: "rollout/web", CONSENT}`,
+		"revokeAccessKey": `{id: "k-9", CONSENT}`,
 
 		"applyProjectVariables": `{project: "shop", CONSENT}`,
 	}
@@ -57,7 +58,7 @@ func harmlessMutations() map[string]string {
 			cancelProjectMove cancelRehearsal unfollowProject removeImage pruneImages logoutRegistry importVolume
 			acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups pruneBackups setVolumeBackupTarget
 			setVolumeBackupKey revealVolumeBackupKey removeSecret removeHostCertificate setConsoleHost grantAccessKey
-			revokeAccessKey rotateAccessKey revokeJoinToken rotateCertificateAuthority`,
+			rotateAccessKey revokeJoinToken rotateCertificateAuthority`,
 		"instances, jobs and one-offs mount the volume of an app to work on its data, and get a warning": `deployService
 			adoptInstance launchOneOff createJob runJob`,
 		"it moves or copies workloads together with their data": `drainNode moveInstance moveProject cloneInstance

@@ -212,10 +212,6 @@ func isRemovedAfterSuccess(service *model.Service) bool {
 	return service.ExitCode != nil && *service.ExitCode == 0
 }
 
-func (r *serviceResolver) UnhealthyBecause(ctx context.Context, service *model.Service) (*model.Evidence, error) {
-	return r.at(ctx).Services.ServiceEvidence(service), nil
-}
-
 func (r *serviceResolver) Changes(ctx context.Context, service *model.Service, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(service.ID), first)
 }

@@ -53,16 +53,6 @@ func (r *volumeResolver) Owner(ctx context.Context, o *model.Volume) (string, er
 	return r.seen(ctx).VolumeOwner(o), nil
 }
 
-// Apps returns the apps that use a volume.
-func (r *volumeResolver) Apps(ctx context.Context, o *model.Volume) ([]string, error) {
-	return r.seen(ctx).VolumeApps(o), nil
-}
-
-// Jobs returns the jobs that use a volume.
-func (r *volumeResolver) Jobs(ctx context.Context, o *model.Volume) ([]string, error) {
-	return r.at(ctx).Jobs.PathsUsing(ctx, o.Name), nil
-}
-
 // Size returns the disk usage of a volume.
 func (r *volumeResolver) Size(ctx context.Context, o *model.Volume) (*int64, error) {
 	return r.at(ctx).Volumes.VolumeSize(o), nil

@@ -101,7 +101,7 @@ type AddAlertTargetPayload struct {
 
 // SilenceAlertsInput is the input of silenceAlerts.
 type SilenceAlertsInput struct {
-	Subject  string        `json:"subject"`
-	Duration time.Duration `json:"duration"` // 0 ends the silence
+	Subject  string        `json:"subject,omitzero"` // empty: everything
+	Duration time.Duration `json:"duration"`         // 0 ends the silence
 	Reason   string        `json:"reason"`
 }

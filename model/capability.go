@@ -62,7 +62,12 @@ func (s CapabilitySet) Mask() string {
 }
 
 // Capabilities returns the capabilities that root had in the instance when its node last reported it as running.
-func (i *Instance) Capabilities() []string {
-	set, _ := strconv.ParseUint(i.CapabilityMask, 16, 64) // empty: none are known
-	return CapabilitySet(set).Names()
+func (i *Instance) Capabilities() []string { return i.reportedCapabilities().Names() }
+
+func (i *Instance) reportedCapabilities() CapabilitySet {
+	if i.CapabilityMask == "" { // none are known
+		return 0
+	}
+	set, _ := strconv.ParseUint(i.CapabilityMask, 16, 64)
+	return CapabilitySet(set)
 }

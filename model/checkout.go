@@ -74,7 +74,8 @@ type CheckoutFile struct {
 
 // The codes of the warnings of a ProjectPlan about checkouts and local paths.
 const (
-	// WarnVariableUnset: an environment variable has a value in the live version, and none now.
+	// WarnVariableUnset: an environment variable has a value in the live version, and none now. For a single app,
+	// the variable came from `--env-file`.
 	WarnVariableUnset = "VARIABLE_UNSET"
 	// WarnVariableChanged: an untracked file changes or adds to the values that another checkout has deployed.
 	WarnVariableChanged = "VARIABLE_CHANGED"

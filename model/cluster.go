@@ -13,28 +13,14 @@ const (
 
 // ClusterHealth describes the health of the cluster.
 type ClusterHealth struct {
-	// DegradedBecause lists the statuses and conditions of the machines that need attention.
-	DegradedBecause []DegradedReason
-	Nodes           []*StatusCount
-	Instances       []*StatusCount
-	Conditions      []*Condition
+	Nodes      []*StatusCount
+	Instances  []*StatusCount
+	Conditions []*Condition
 	// NodeConditions lists the conditions of all nodes, sorted by node.
 	NodeConditions []NodeCondition
 	Brake          *Condition
 	Revision       int64
 	LastBackup     *Backup // nil: there is none
-}
-
-// DegradedReason is a reason why the cluster is DEGRADED.
-type DegradedReason struct {
-	// Code is the status or the condition that needs attention, such as FAILED or DISK_FULL.
-	Code string `json:"code"`
-	// Objects has the ids of the first five affected nodes, instances or services. Cluster conditions have none.
-	Objects []string `json:"objects"`
-	// Count is the number of all affected objects.
-	Count int `json:"count"`
-	// Message describes the reason for people.
-	Message string `json:"message"`
 }
 
 // StatusCount is the number of objects in a status.

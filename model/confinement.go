@@ -25,6 +25,24 @@ func (in *LaunchInstanceInput) LeavesPrivilegesOpen() bool {
 	return in.UserNamespace == nil && !in.HasUserNamespace() && added&SysAdmin == 0
 }
 
+// HasUnchosenSysAdmin reports whether root had SYS_ADMIN over the node when the instance last ran, and will have it again,
+// although nobody has asked for that.
+func (i *Instance) HasUnchosenSysAdmin() bool {
+	if i.UserNamespace || i.Confined || i.KeepsSysAdmin {
+		return false
+	}
+	added, _ := ParseCapabilities("capabilities", i.AddedCapabilities) // validated
+	return i.reportedCapabilities()&^added&SysAdmin != 0
+}
+
+// HasUnchosenSysAdmin reports whether the image gives the replicas of a release SYS_ADMIN over their nodes, although its
+// settings don't ask for that.
+func (r *Release) HasUnchosenSysAdmin() bool {
+	given := LaunchInstanceInput{UserNamespace: r.Settings.Runtime.UserNamespace, Capabilities: r.Spec.Capabilities}
+	isConfined := r.Confined || r.Spec.Runtime.HasUserNamespace() || r.Spec.Runtime.DroppedCapabilities()&SysAdmin != 0
+	return r.Image().HasSystemCapabilities() && !isConfined && given.LeavesPrivilegesOpen()
+}
+
 // SuitsUserNamespace reports whether all settings of the instance keep their effect in a user namespace. Bind mounts are
 // refused there, added capabilities don't apply to the node, and volumes in memory need a newer kernel.
 func (i *Instance) SuitsUserNamespace() bool {

@@ -79,12 +79,14 @@ type Instance struct {
 	AddedCapabilities []string `gorm:"column:added_capabilities;serializer:json" json:"addedCapabilities,omitempty"`
 	// CapabilityMask is the CapabilitySet.Mask that its node reported.
 	CapabilityMask string `gorm:"column:capability_mask" json:"capabilityMask,omitempty"`
-	// UserNamespace reports that its users, including root, are unprivileged users on the node. It never changes
-	// once the instance has a node.
+	// UserNamespace reports that its users, including root, are unprivileged users on the node. Once the instance
+	// has a node, it changes only while the instance is stopped.
 	UserNamespace bool `gorm:"column:user_namespace" json:"userNamespace,omitempty"`
 	// Confined reports that the instance must not get the SYS_ADMIN of its system image. If its placement gives it a
 	// user namespace, UserNamespace replaces this mark.
 	Confined bool `gorm:"column:confined" json:"confined,omitempty"`
+	// KeepsSysAdmin reports that a person has chosen to do without a user namespace, whatever the image then allows.
+	KeepsSysAdmin bool `gorm:"column:keeps_sys_admin" json:"keepsSysAdmin,omitempty"`
 	// Lease is how long an exclusive app's replica may run after its node last fetched its assignments; 0: no limit.
 	// It returns to 0 when the instance is known to have ended for good.
 	Lease time.Duration `gorm:"column:lease" json:"lease,omitempty"`

@@ -21,6 +21,9 @@ type UpdateInstanceInput struct {
 	Hosts        []HostInput    `json:"hosts,omitempty"`       // the domains to add or change
 	RemoveHosts  []string       `json:"removeHosts,omitempty"` // NAME[/PATH]
 
+	// UserNamespace adds or removes the user namespace of a stopped instance. False also sets Instance.KeepsSysAdmin.
+	UserNamespace *bool `json:"userNamespace,omitempty"`
+
 	Volumes       []VolumeMount `json:"volumes,omitempty"`       // to attach
 	RemoveVolumes []string      `json:"removeVolumes,omitempty"` // to detach, by volume name, path or path on the node
 

@@ -119,10 +119,12 @@ type AccessKey struct {
 	// FormerHash is the hash of the previous secret, which is valid until FormerUntil.
 	FormerHash  string     `gorm:"column:former_hash" json:"-"`
 	FormerUntil *time.Time `gorm:"column:former_until" json:"formerUntil,omitempty"`
-	CreatedAt   time.Time  `gorm:"column:created_at" json:"createdAt"`
-	CreatedBy   string     `gorm:"column:created_by" json:"createdBy"`
-	ExpiresAt   *time.Time `gorm:"column:expires_at" json:"expiresAt,omitempty"`
-	RevokedAt   *time.Time `gorm:"column:revoked_at" json:"revokedAt,omitempty"`
+	// EarlierSecrets has the secrets before the previous one that are still valid, oldest first. None outlasts FormerUntil.
+	EarlierSecrets []OldSecret `gorm:"column:earlier_secrets;serializer:json" json:"-"`
+	CreatedAt      time.Time   `gorm:"column:created_at" json:"createdAt"`
+	CreatedBy      string      `gorm:"column:created_by" json:"createdBy"`
+	ExpiresAt      *time.Time  `gorm:"column:expires_at" json:"expiresAt,omitempty"`
+	RevokedAt      *time.Time  `gorm:"column:revoked_at" json:"revokedAt,omitempty"`
 	// LastUsedAt is accurate to the hour and to the last flush. The registry has the current value.
 	LastUsedAt *time.Time `gorm:"column:last_used_at" json:"-"`
 	// Revision is the revision of the last change.
@@ -190,8 +192,17 @@ func (in *CreateAccessKeyInput) Validate(now time.Time) error {
 		CheckName("name", in.Name),
 		scope.Validate(),
 		scope.validateProject(in.Role),
+		checkScopeLimits(in.Scope),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)
+}
+
+// checkScopeLimits refuses a scope that is given, but limits nothing. A program has then failed to compute its patterns.
+func checkScopeLimits(scope *KeyScope) error {
+	if scope != nil && scope.Unlimited() {
+		return InvalidField("scope", "it is empty; give it a limit, or leave it out for the whole cluster")
+	}
+	return nil
 }
 
 // AccessKeyEdge is an access key with its cursor.

@@ -183,9 +183,6 @@ type VolumeTask struct {
 	Hooks []BackupHook
 	// Damaged has the ids of the backups that are known to lack data. While one is retained, no data is deleted.
 	Damaged []string
-	// WantsDetails and WantsProvenance are always true. Agents of 0.11.0 report these parts of a backup only on request.
-	WantsDetails    bool
-	WantsProvenance bool
 }
 
 // VolumeTaskResult is the outcome of a task.

@@ -169,9 +169,9 @@ func TestDeployer_HealthHasItsOwnConditions(t *testing.T) {
 	for _, project := range []string{"zebra", "shop"} {
 		w.change(admin, fmt.Sprintf(`deployApp(input: {project: %q, name: "web", hosts: {host: "%[1]s.example"},
 			acknowledge: "PATH_OPENED"})`, project))
-		text := w.ask(deployer, `{ clusterHealth { degradedBecause { message } conditions { reason } } }`).body
+		text := w.ask(deployer, `{ clusterHealth { problems { code summary } conditions { name reason } } }`).body
 		w.expectNothingHidden("clusterHealth", text)
-		if strings.Contains(text, "condition CERTIFICATE_FAILING") != (project == "shop") {
+		if strings.Contains(text, `"name":"CERTIFICATE_FAILING"`) != (project == "shop") {
 			t.Errorf("with a failing host of %s: %s", project, text)
 		}
 	}

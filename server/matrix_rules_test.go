@@ -77,7 +77,7 @@ func queries() map[string]rule {
 		"instance":            reading(about(`instance(id: %q) { id }`, "own instance"), about(`instance(id: %q) { id }`, "foreign instance"), null),
 		"instances":           list(`instances(first: 100) { edges { node { id node { uid } } } }`),
 		"instanceTypes":       reading(plain(`instanceTypes { type }`), nil, ""),
-		"clusterHealth":       reading(plain(`clusterHealth { status }`), nil, ""),
+		"clusterHealth":       reading(plain(`clusterHealth { severity }`), nil, ""),
 		"image":               none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`image(name: "none") { name }`)),
 		"imageTag":            none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`imageTag(name: "none") { digest }`)),
 		"storedLayers":        only(admin+operator, plain(`storedLayers(digests: [])`)),

@@ -127,7 +127,7 @@ func TestScope_LimitsTheOverview(t *testing.T) {
 	for caller, sees := range map[string]bool{viewer: true, scopedViewer: false} {
 		for _, arguments := range []string{"", `(at: "2999-01-01T00:00:00Z")`} {
 			conn, _ := w.open(w.fresh(caller))
-			query := "subscription { overview" + arguments + " { updated { id } why { problems { id } } } }"
+			query := "subscription { overview" + arguments + " { updated { id } why { problems { subjectId } } } }"
 			_ = conn.WriteJSON(map[string]any{"type": "subscribe", "id": "1", "payload": map[string]string{"query": query}})
 			_, first, err := conn.ReadMessage()
 			if _ = conn.Close(); err != nil || !strings.Contains(string(first), `"a1"`) ||

@@ -79,14 +79,18 @@ func firstUse(set ast.SelectionSet, variable string) (path ast.Path) {
 func pathIn(value *ast.Value, variable string) (path ast.Path, found bool) {
 	for k, child := range value.Children {
 		if below, found := pathIn(child.Value, variable); found {
-			var step ast.PathElement = ast.PathName(child.Name)
-			if value.Kind == ast.ListValue {
-				step = ast.PathIndex(k)
-			}
-			return slices.Concat(ast.Path{step}, below), true
+			return slices.Concat(ast.Path{stepTo(value, k)}, below), true
 		}
 	}
 	return nil, value.Kind == ast.Variable && value.Raw == variable
+}
+
+// stepTo returns the index or the name of a child of a list or an object.
+func stepTo(value *ast.Value, child int) ast.PathElement {
+	if value.Kind == ast.ListValue {
+		return ast.PathIndex(child)
+	}
+	return ast.PathName(value.Children[child].Name)
 }
 
 // argumentOf returns the path of an argument, relative to its resolver.

@@ -68,6 +68,9 @@ func (h *Handler) prepare(ctx context.Context, r rawRequest) (_ *graphql.Operati
 	if e := h.guard.checkPlan(operation); e != nil {
 		return nil, nil, h.rejected(ctx, operation, gqlerror.List{e})
 	}
+	if err := checkUnsetVariables(operation); err != nil {
+		return nil, nil, h.rejected(ctx, operation, gqlerror.List{gqlerror.Wrap(err)})
+	}
 	operation.DisableIntrospection = false
 	return operation, refund, nil
 }

@@ -17,6 +17,9 @@ type ForwardingSetting struct {
 	model.Forwarding
 	// IsModeInherited reports that the mode is the ALL of an upgraded cluster, which no ADMIN has confirmed.
 	IsModeInherited bool `json:"isModeInherited,omitempty"`
+	// IsModeChosen reports that an ADMIN has set the mode. A stored OPEN without this mark may be the default with which
+	// an earlier version began the cluster.
+	IsModeChosen bool `json:"isModeChosen,omitempty"`
 }
 
 // StoredForwarding returns the setting, whatever the scope of the view. It is nil in an upgraded cluster, and in a new

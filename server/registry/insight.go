@@ -6,8 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ClusterHealth returns the status of the cluster, the number of nodes and instances by status, and the conditions that
-// hold.
+// ClusterHealth returns the number of nodes and instances by status, and the conditions that hold.
 func (s Seen) ClusterHealth() *model.ClusterHealth { return s.r.Insight.ClusterHealth(s.scope) }
 
 // StateAt returns a registry that answers queries with the objects of a past moment. It must not be used for mutations

@@ -17,9 +17,6 @@ func (s Seen) Volumes(nodeID *string, page model.PageInput) (*model.VolumeConnec
 // VolumeOwner returns the path of the app that owns a volume, or "".
 func (s Seen) VolumeOwner(o *model.Volume) string { return s.r.Volumes.VolumeOwner(s.scope, o) }
 
-// VolumeApps returns the paths of the apps that use a volume, including stopped ones.
-func (s Seen) VolumeApps(o *model.Volume) []string { return s.r.Volumes.VolumeApps(s.scope, o) }
-
 // LastVolumeBackup returns the newest backup of a volume, or nil.
 func (s Seen) LastVolumeBackup(o *model.Volume) *model.VolumeBackup {
 	return s.r.Volumes.LastVolumeBackup(s.scope, o)

@@ -14,16 +14,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// LacksRisks reports whether an error comes from a server that refuses no risks. Each operation that can cause a risk
-// selects Warning.risk, or names the input field acknowledge, and such a server knows neither.
-func LacksRisks(e *gqlerror.Error) bool {
-	if e == nil {
-		return false
-	}
-	return strings.HasPrefix(e.Message, `Cannot query field "risk" on type "Warning"`) ||
-		strings.HasPrefix(e.Message, `Field "acknowledge" is not defined by type`)
-}
-
 // WithoutUnknown returns a document without the fields that the errors report as unknown, and without fragments that
 // are then unused. It returns false if there are no such fields, or if a selection would become empty.
 func WithoutUnknown(text string, answer gqlerror.List) (string, bool) {

@@ -132,7 +132,6 @@ func (c *scriptedCluster) disagreementsAboutCluster(views healthViews) (faults [
 	var answer struct {
 		ClusterHealth struct {
 			judgedObject
-			Status   model.HealthStatus
 			Why      judgedObject
 			Problems []struct {
 				Severity model.Severity
@@ -140,7 +139,7 @@ func (c *scriptedCluster) disagreementsAboutCluster(views healthViews) (faults [
 			}
 		}
 	}
-	c.mustAsk(`{ clusterHealth { severity reason status why { severity } problems { severity notice } } }`, nil, &answer)
+	c.mustAsk(`{ clusterHealth { severity reason why { severity } problems { severity notice } } }`, nil, &answer)
 	cluster := answer.ClusterHealth
 
 	var ofProblems, ofMetrics, ofObjects []model.Severity
@@ -170,9 +169,6 @@ func (c *scriptedCluster) disagreementsAboutCluster(views healthViews) (faults [
 	firstLine, _, _ := strings.Cut(printed, "\n")
 	if !strings.Contains(firstLine, string(cluster.Severity)) || !strings.Contains(firstLine, cluster.Reason) {
 		faults = append(faults, fmt.Sprintf("cluster health begins with %q, want %+v", firstLine, cluster.judgedObject))
-	}
-	if (cluster.Status == model.ClusterDegraded) != cluster.Severity.IsProblem() {
-		faults = append(faults, fmt.Sprintf("the cluster has the status %s, but is %s", cluster.Status, cluster.Severity))
 	}
 	if (code == exit.Degraded) != cluster.Severity.IsProblem() {
 		faults = append(faults, fmt.Sprintf("cluster health exits with %d for %s", code, cluster.Severity))

@@ -23,15 +23,13 @@ export const wrongInRelay = (d: instancesQuery$data): number => d.instances!.nod
 `
 
 // The TypeScript example builds with the real generators, which take about 250 MB, has typed scalars, and lists the
-// instances. The test also selects Why.id, which repeats its subject's id, and Relay must not warn of that.
+// instances.
 func TestExample_TypeScript(t *testing.T) {
 	dir := t.TempDir()
 	build := exec.CommandContext(t.Context(), "sh", "-ec", `
 		cp --parents schema.graphqls examples/*.graphql examples/typescript/*.* "$0"
 		cd "$0/examples/typescript"
 		printf %s "$1" >scalars.ts
-		sed -i 's/why { subjectId/why { id/' instances.ts
-		grep -q 'why { id' instances.ts
 		npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
 		npm run build
 		npm run build # finds the output of the first build`, dir, typedScalars)

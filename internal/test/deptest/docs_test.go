@@ -271,7 +271,7 @@ func TestDocs_NamedPagesExist(t *testing.T) {
 
 func TestDocs_AppFileHasEverySetting(t *testing.T) {
 	text := strings.ReplaceAll(readText(t, "docs/reference/app-file.md"), "`runtime.", "`")
-	ofRequest := []string{"removeEnv", "removeHosts", "reset", "replace", "requestId", "acknowledge", "ifVersion"}
+	ofRequest := []string{"removeEnv", "requiredEnv", "removeHosts", "reset", "replace", "requestId", "acknowledge", "ifVersion"}
 	types := loadSchema(t).Types
 	for _, field := range slices.Concat(types["DeployAppInput"].Fields, types["RuntimeInput"].Fields) {
 		if !slices.Contains(ofRequest, field.Name) && !strings.Contains(text, "`"+field.Name+"`") {

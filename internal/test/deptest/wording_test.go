@@ -25,7 +25,6 @@ var readsWording = map[string]string{
 
 	"server/platform/alerts/quoted_log.go": "older agents report the end of a process and its log as one text",
 
-	"client/internal/olderschema/olderschema.go:LacksRisks":   foreignText,
 	"agent/internal/restic/complaints.go":                     foreignText,
 	"agent/nspawn/internal/machine/console.go":                foreignText,
 	"cmd/muster/internal/session/copy.go:runTool":             foreignText,

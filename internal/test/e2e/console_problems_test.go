@@ -160,21 +160,21 @@ func TestConsole_TenProblems(t *testing.T) {
 	})
 }
 
-// countGreen compares the colour of every object in the lists with the fields that the API had before the console.
+// countGreen compares the colour of every object in the lists with its status and the server's evidence.
 func (c *problemSite) countGreen(b *tab) {
 	var all map[string]struct {
 		Edges []struct {
 			Node struct {
 				ID, Status, Health, InstanceID string
-				UnhealthyBecause               *struct{}
+				Why                            struct{ Evidence *struct{} }
 				Conditions                     []struct{ Object string }
 			}
 		}
 	}
 	c.ask(&all, `{ apps { edges { node { id status } } }
-		nodes { edges { node { id status unhealthyBecause { reason } conditions { object } } } }
-		instances { edges { node { id status unhealthyBecause { reason } } } }
-		services { edges { node { id status health instanceId unhealthyBecause { reason } } } } }`, nil)
+		nodes { edges { node { id status why { evidence { reason } } conditions { object } } } }
+		instances { edges { node { id status why { evidence { reason } } } } }
+		services { edges { node { id status health instanceId why { evidence { reason } } } } } }`, nil)
 	sick, mailer := map[string]bool{}, c.idOf("mailer")
 	for _, list := range all {
 		for _, e := range list.Edges {
@@ -183,7 +183,7 @@ func (c *problemSite) countGreen(b *tab) {
 				continue
 			}
 			whole := slices.ContainsFunc(o.Conditions, func(c struct{ Object string }) bool { return c.Object == "" })
-			bad := o.Status != "RUNNING" && o.Status != "HEALTHY" || o.UnhealthyBecause != nil || whole || o.ID == mailer
+			bad := o.Status != "RUNNING" && o.Status != "HEALTHY" || o.Why.Evidence != nil || whole || o.ID == mailer
 			sick[o.ID] = sick[o.ID] || bad
 			if bad && o.InstanceID != "" && o.Status != string(model.ServiceStopped) {
 				sick[o.InstanceID] = true

@@ -126,9 +126,9 @@ func (c *consoleSite) ask(result any, query string, variables map[string]any) {
 // idOf returns the id of the object with a name.
 func (c *consoleSite) idOf(name string) string {
 	c.t.Helper()
-	var answer struct{ Why struct{ ID string } }
-	c.ask(&answer, `query ($id: ID) { why(id: $id) { id } }`, map[string]any{"id": name})
-	return answer.Why.ID
+	var answer struct{ Why struct{ SubjectID string } }
+	c.ask(&answer, `query ($id: ID) { why(id: $id) { subjectId } }`, map[string]any{"id": name})
+	return answer.Why.SubjectID
 }
 
 func (c *consoleSite) killServer() {

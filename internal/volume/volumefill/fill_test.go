@@ -22,7 +22,6 @@ type site struct {
 	deployed model.VolumeFill
 	options  volumefill.Options
 	expired  bool         // the server has deleted the transient parts
-	isOlder  bool         // the node takes each question for a list of paths, as version 0.11 does
 	stopping func() error // what the writers do when the node waits for them
 }
 
@@ -66,9 +65,6 @@ func (s *site) openPart(n int) (*os.File, error) {
 }
 
 func (s *site) FillState(_ context.Context, _ string, question []byte) (*model.FillState, error) {
-	if s.isOlder && len(question) > 0 {
-		question = append(question, ' ')
-	}
 	answer, err := volumefill.Describe("volume", question)
 	return &model.FillState{Manifest: s.manifest(s.deployed), Answer: answer}, err
 }
@@ -199,8 +195,6 @@ func TestFill_ReportsAWriteAfterTheCheck(t *testing.T) {
 	p := s.send()
 	s.sh("echo 2 >node")
 	s.expect(s.apply(p), "[.]")
-	s.expect(model.CodeOf(p.CheckApplied(t.Context())), "CONFLICT")
-	s.isOlder = true
 	s.expect(model.CodeOf(p.CheckApplied(t.Context())), "CONFLICT")
 	_, err := s.prepare()
 	s.expect(fmt.Sprint(model.CodeOf(err), " ", s.sh("cat node")), "CONFLICT 2")

@@ -37,22 +37,13 @@ func Withheld(dir string) []string {
 	return last.Withheld
 }
 
-// askOutcome reads the whole state if the node gives no outcome, as the agents of version 0.11 do.
-func (r remote) askOutcome(ctx context.Context) (last outcome, err error) {
-	if err := r.ask(ctx, []byte(outcomeQuestion), &last); err != nil || last.Current != "" {
-		return last, err
-	}
-	var s state
-	err = r.ask(ctx, nil, &s)
-	return outcome{s.Record.Current, s.Record.Withheld}, err
-}
-
 // CheckApplied returns CONFLICT, with a *Conflict, if the node has refused the changes of the plan.
 func (p *Plan) CheckApplied(ctx context.Context) error {
 	if p.First || p.outdated || p.manifest.ID == "" || !p.HasChanges() {
 		return nil
 	}
-	last, err := p.remote.askOutcome(ctx)
+	var last outcome
+	err := p.remote.ask(ctx, []byte(outcomeQuestion), &last)
 	if err != nil || last.Current != p.manifest.ID || len(last.Withheld) == 0 {
 		return err
 	}

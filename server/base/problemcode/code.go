@@ -59,8 +59,12 @@ const (
 	// BackupsInherited is the code of the notice that backups from before a restore of the server take space, and never
 	// expire.
 	BackupsInherited = "BACKUPS_INHERITED"
-	// ForwardingNotChosen: an upgraded cluster still has the forwarding mode `all`, and no ADMIN has chosen a mode.
+	// ForwardingNotChosen: an upgraded cluster still has the forwarding mode `all`, and no ADMIN has chosen a mode. For
+	// the mode `open`, it is a notice.
 	ForwardingNotChosen = "FORWARDING_NOT_CHOSEN"
+	// Unconfined is the code of the notice that an app, an instance or a job has `SYS_ADMIN` over its node, although
+	// nobody has chosen that.
+	Unconfined = "UNCONFINED"
 	// Drill is the code of the notice that the cluster was recovered with `--drill`, so all projects are isolated.
 	Drill = "DRILL"
 )

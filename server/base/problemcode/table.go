@@ -12,9 +12,6 @@ const (
 	Critical Trait = 1 << iota
 	// Notice marks a condition of the cluster that sends no alert.
 	Notice
-	// KeepsHealthy marks a condition that leaves the cluster HEALTHY, because it is intended, ends by itself, or only
-	// warns of a failure to come.
-	KeepsHealthy
 	// HasSymptoms marks a condition that summarizes the symptoms with the same code.
 	HasSymptoms
 	// Stored conditions are state on which the registry acts. The others are observed, and stored only for the change log.
@@ -88,7 +85,7 @@ var table = map[model.ConditionName]row{
 	},
 	model.VolumeBackupSlow: {
 		title:  "a volume is close to the pause limit of its backups",
-		traits: KeepsHealthy | HasSymptoms,
+		traits: HasSymptoms,
 	},
 	model.FilesDamaged: {
 		title:  "images or uploads are missing or damaged",
@@ -108,7 +105,7 @@ var table = map[model.ConditionName]row{
 	},
 	model.AuthorityExpiring: {
 		title:  "the certificate authority expires within a year",
-		traits: KeepsHealthy | Public | KnownAtStart,
+		traits: Public | KnownAtStart,
 	},
 	model.AlertsUndelivered: {
 		title:  "an alert target accepts no messages",
@@ -116,11 +113,11 @@ var table = map[model.ConditionName]row{
 	},
 	model.Insecure: {
 		title:  "other machines connect without TLS",
-		traits: Notice | KeepsHealthy | Public | KnownAtStart,
+		traits: Notice | Public | KnownAtStart,
 	},
 	model.Restored: {
 		title:  "the database was restored from a backup",
-		traits: Notice | KeepsHealthy | Stored | Public,
+		traits: Notice | Stored | Public,
 	},
 	model.DiskLow: {
 		title:  "the disk of the server is almost full",
@@ -130,7 +127,7 @@ var table = map[model.ConditionName]row{
 		title:  "the server cannot write its database",
 		traits: Critical | Public | KnownAtStart,
 	},
-	model.StartupGrace: {traits: KeepsHealthy}, // no problem, so it has no title
+	model.StartupGrace: {}, // no problem, so it has no title
 
 	// Conditions of nodes.
 	model.AddressUnreachable:  {traits: SeenByServer},
@@ -194,6 +191,7 @@ var table = map[model.ConditionName]row{
 	ServiceInMaintenance:          {traits: KnownAtStart},
 	ServiceUnhealthy:              {},
 	SlowStart:                     {},
+	Unconfined:                    {traits: KnownAtStart},
 	model.BackupDamaged:           {},
 	model.BackupPlaceContested:    {},
 	model.BackupPlaceFailing:      {},

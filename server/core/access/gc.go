@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // CollectGarbage deletes expired secrets, and the keys and tokens that are past their retention.
@@ -11,9 +12,10 @@ func (r *Area) CollectGarbage(v View, w *Writes) {
 	for _, k := range r.endedKeys(v) {
 		w.ForgetKey(k, "ended a while ago")
 	}
-	for _, k := range r.endedOverlaps(v, r.ExpiryTime(0)) {
+	now := r.ExpiryTime(0)
+	for _, k := range r.endedOverlaps(v, now) {
 		next := r.editKey(k)
-		next.FormerHash, next.FormerUntil = "", nil
+		next.DropExpiredSecrets(now)
 		w.Key(next, "the previous secret has expired")
 		r.endSessions(v, w, k.ID, "the previous secret of its key has expired")
 	}
@@ -28,10 +30,7 @@ func (r *Area) CollectGarbage(v View, w *Writes) {
 // retained for a shorter time; the audit still has the sign-ins.
 func (r *Area) endedKeys(v View) (due []*model.AccessKey) {
 	for k := range v.Keys() {
-		at := k.RevokedAt
-		if at == nil {
-			at = k.ExpiresAt
-		}
+		at := state.EndOf(k)
 		keep := r.Opts.KeepAudit
 		if k.Parent != "" {
 			keep = min(keep, sessionKept)
@@ -43,11 +42,12 @@ func (r *Area) endedKeys(v View) (due []*model.AccessKey) {
 	return due
 }
 
-// endedOverlaps returns the active keys whose former secret has expired. Deleting that secret is a change, which closes
-// the streams that it opened.
+// endedOverlaps returns the active keys of which an old secret has expired. Deleting that secret is a change, which
+// closes the streams that it opened.
 func (r *Area) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
-		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == model.KeyActive {
+		old := k.OldSecrets() // the oldest expires first
+		if len(old) > 0 && !now.Before(old[0].Until) && k.StatusAt(now) == model.KeyActive {
 			due = append(due, k)
 		}
 	}

@@ -94,8 +94,13 @@ func keyText(id model.KeyID, secret auth.Secret) string {
 }
 
 // RevokeAccessKey revokes a key and closes every stream that it opened. This cannot be undone. Revoking a revoked key
-// changes nothing. CONFLICT: it is the last valid ADMIN key.
-func (r *Area) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.AccessKey, int64, error) {
+// changes nothing. CONFLICT: it is the last valid ADMIN key, or the key of a node and the risk is not acknowledged.
+func (r *Area) RevokeAccessKey(
+	ctx context.Context, id model.KeyID, acknowledge ...string,
+) (*model.AccessKey, int64, error) {
+	if err := model.CheckAcknowledge(acknowledge); err != nil {
+		return nil, 0, err
+	}
 	return r.changeKey(ctx, id, func(v View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
 		if k.RevokedAt != nil {
 			return k, nil
@@ -105,6 +110,8 @@ func (r *Area) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.Acce
 				"%s is the last active ADMIN key, and only ADMIN keys can create keys: create another ADMIN key first",
 				k.ID)
 		}
+		risks := r.risksOfRevoking(v, k)
+		base.RequireConsent(w, acknowledge, func() []model.Warning { return risks })
 		r.endSessions(v, w, k.ID, "its key was revoked")
 		return r.RevokeKey(w, k, "revoked"), nil
 	})
@@ -121,7 +128,7 @@ func (r *Area) editKey(k *model.AccessKey) *model.AccessKey {
 func (r *Area) RevokeKey(w *Writes, k *model.AccessKey, reason string) *model.AccessKey {
 	next := r.editKey(k)
 	next.RevokedAt = new(state.Stamp(r.Opts.Now()))
-	next.FormerHash, next.FormerUntil = "", nil
+	next.DropOldSecrets()
 	w.Key(next, reason)
 	return next
 }
@@ -140,7 +147,8 @@ func (r *Area) lastAdmin(v View, k *model.AccessKey) bool {
 }
 
 // RotateAccessKey gives a key a new secret. The old secret stays valid for the overlap, so that its holders can change
-// over. An overlap of 0 revokes it at once and closes its streams.
+// over, and no earlier secret stays valid for longer. An overlap of 0 revokes them all at once and closes their streams.
+// LIMIT: too many old secrets would be valid.
 func (r *Area) RotateAccessKey(
 	ctx context.Context, id model.KeyID, overlap time.Duration,
 ) (k *model.AccessKey, text string, revision int64, err error) {
@@ -155,7 +163,12 @@ func (r *Area) RotateAccessKey(
 		if overlap == 0 {
 			r.endSessions(v, w, k.ID, "its key was rotated")
 		}
-		return r.rotate(w, k, secret, overlap), nil
+		rotated := r.rotate(w, k, secret, overlap)
+		if len(rotated.OldSecrets()) > model.MaxOldSecrets {
+			return nil, model.Errorf(model.Limit, "%d old secrets of the key %s are still valid: wait until one has "+
+				"expired, or end them all with an overlap of 0s", model.MaxOldSecrets, k.ID)
+		}
+		return rotated, nil
 	})
 	if err != nil {
 		return nil, "", 0, err
@@ -165,12 +178,7 @@ func (r *Area) RotateAccessKey(
 
 func (r *Area) rotate(w *Writes, k *model.AccessKey, secret auth.Secret, overlap time.Duration) *model.AccessKey {
 	next := r.editKey(k)
-	next.FormerHash, next.FormerUntil = "", nil
-	if overlap > 0 {
-		next.FormerHash, next.FormerUntil = k.Hash, new(state.Stamp(r.Opts.Now()).Add(overlap))
-	}
-	next.Hash = auth.Hash(secret)
-	next.Secret++
+	next.Rotate(auth.Hash(secret), state.Stamp(r.Opts.Now()), overlap)
 	w.Key(next, "rotated")
 	return next
 }

@@ -193,8 +193,8 @@ func TestKey_TheLastAdminStays(t *testing.T) {
 	fixture.WantCode(t, err, model.Conflict)
 }
 
-// After a rotation, the previous secret and its open streams work until the overlap ends. Only the most recent previous
-// secret stays valid, and none without an overlap.
+// After a rotation, the previous secret and its open streams work until the overlap ends. A rotation without an overlap
+// ends all previous secrets.
 func TestKey_Rotated(t *testing.T) {
 	t.Parallel()
 	const overlap = time.Hour
@@ -220,16 +220,16 @@ func TestKey_Rotated(t *testing.T) {
 		if now := w.View().Key(k.ID); now.FormerUntil != nil || now.FormerHash != "" {
 			t.Errorf("the former secret is kept: %+v", now)
 		}
-		// Twice within an overlap: only the one before stays good.
+		// Twice within an overlap: both previous secrets stay good.
 		_, third, _, _ := w.Access.RotateAccessKey(fixture.Ctx, k.ID, overlap)
 		_, fourth, _, _ := w.Access.RotateAccessKey(fixture.Ctx, k.ID, overlap)
-		for text, good := range map[string]bool{first: false, second: false, third: true, fourth: true} {
+		for text, good := range map[string]bool{first: false, second: true, third: true, fourth: true} {
 			if (authenticate(w, text) == nil) != good {
 				t.Errorf("%v, want good %v", authenticate(w, text), good)
 			}
 		}
 		_, fifth, _, _ := w.Access.RotateAccessKey(fixture.Ctx, k.ID, noOverlap)
-		for text, good := range map[string]bool{third: false, fourth: false, fifth: true} {
+		for text, good := range map[string]bool{second: false, third: false, fourth: false, fifth: true} {
 			if (authenticate(w, text) == nil) != good {
 				t.Errorf("without an overlap: %v, want good %v", authenticate(w, text), good)
 			}

@@ -70,11 +70,11 @@ func TestClusterHealth_IsDegradedWhileTheFeedReportsAFlaw(t *testing.T) {
 	const flaw = "one of the entries is not taken"
 	feed := &fixture.Feed{}
 	server := fixture.Open(t, fixture.Setup{Feed: feed})
-	fixture.Equal(t, "degraded before the flaw", false, len(server.ClusterHealth().DegradedBecause) > 0)
+	fixture.Equal(t, "degraded before the flaw", false, server.CountProblems() > 0)
 	fixture.Equal(t, "condition before the flaw", nil, findCondition(server, model.FeedFlawed))
 
 	setFlaw(feed, flaw)
-	fixture.Equal(t, "degraded by the flaw", true, len(server.ClusterHealth().DegradedBecause) > 0)
+	fixture.Equal(t, "degraded by the flaw", true, server.CountProblems() > 0)
 	_, flawedSince := feed.Flaw()
 	condition := findCondition(server, model.FeedFlawed)
 	if condition == nil || condition.Reason != flaw || !condition.Since.Equal(flawedSince) {
@@ -82,7 +82,7 @@ func TestClusterHealth_IsDegradedWhileTheFeedReportsAFlaw(t *testing.T) {
 	}
 
 	setFlaw(feed, "")
-	fixture.Equal(t, "degraded after the flaw", false, len(server.ClusterHealth().DegradedBecause) > 0)
+	fixture.Equal(t, "degraded after the flaw", false, server.CountProblems() > 0)
 	fixture.Equal(t, "condition after the flaw", nil, findCondition(server, model.FeedFlawed))
 }
 

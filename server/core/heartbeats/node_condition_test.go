@@ -25,8 +25,8 @@ func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
 			synctest.Wait()
 		}
 		type shown struct {
-			Conditions       []string // each with its code and its object
-			ReasonsToDegrade int
+			Conditions []string // each with its code and its object
+			Problems   int
 		}
 		wantShown := func(when string, want shown) []model.NodeCondition {
 			t.Helper()
@@ -35,24 +35,24 @@ func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
 			for _, c := range h.NodeConditions {
 				conditions = append(conditions, strings.TrimSpace(c.Code+" "+c.Object))
 			}
-			if len(h.DegradedBecause) != want.ReasonsToDegrade || !slices.Equal(conditions, want.Conditions) {
-				t.Errorf("%s the cluster has %v and %q, want %+v", when, h.DegradedBecause, conditions, want)
+			if w.CountProblems() != want.Problems || !slices.Equal(conditions, want.Conditions) {
+				t.Errorf("%s the cluster has %d problems and %q, want %+v", when, w.CountProblems(), conditions, want)
 			}
 			return h.NodeConditions
 		}
 		closed := model.NodeConditionInput{Code: "B", Object: "svc-1", Message: "closed", Notice: true}
 		dropped := model.NodeConditionInput{Code: "A", Message: "dropped\nhere", Fix: "nft …"}
 		beat(closed)
-		wantShown("with a notice", shown{Conditions: []string{"B svc-1"}, ReasonsToDegrade: 0})
+		wantShown("with a notice", shown{Conditions: []string{"B svc-1"}, Problems: 0})
 		time.Sleep(time.Minute)
 		beat(closed, dropped, dropped, model.NodeConditionInput{}, model.NodeConditionInput{Code: "x\x00"})
-		all := wantShown("with a problem", shown{Conditions: []string{"A", "B svc-1"}, ReasonsToDegrade: 1})
+		all := wantShown("with a problem", shown{Conditions: []string{"A", "B svc-1"}, Problems: 1})
 		if c := all[0]; c.Node != "n1" || c.Message != "dropped here" || c.Fix != "nft …" || c.Since.Sub(all[1].Since) != time.Minute {
 			t.Errorf("the conditions are %+v", all)
 		}
 		head := w.ChangeHub.Head()
 		beat(dropped, closed)
-		wantShown("when nothing changed", shown{Conditions: []string{"A", "B svc-1"}, ReasonsToDegrade: 1})
+		wantShown("when nothing changed", shown{Conditions: []string{"A", "B svc-1"}, Problems: 1})
 		if w.ChangeHub.Head() != head {
 			t.Error("a heartbeat that reported the same made a change")
 		}

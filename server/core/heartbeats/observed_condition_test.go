@@ -100,8 +100,8 @@ func TestNodeConditions_ServicesThatFailed(t *testing.T) {
 		if c == nil || c.Object != string(s.ID) || !strings.Contains(c.Message, "muster why "+string(s.ID)) {
 			t.Errorf("the condition is %+v", c)
 		}
-		if health := h.Seen(fixture.Ctx).ClusterHealth(); len(health.DegradedBecause) != 0 || len(health.NodeConditions) != 1 {
-			t.Errorf("the cluster has the reasons %v and %+v", health.DegradedBecause, health.NodeConditions)
+		if health := h.Seen(fixture.Ctx).ClusterHealth(); len(health.NodeConditions) != 1 {
+			t.Errorf("conditions of the nodes = %+v, want one", health.NodeConditions)
 		}
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
 		time.Sleep(2 * time.Second)

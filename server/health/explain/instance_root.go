@@ -9,7 +9,7 @@ import (
 
 // adviseInstanceRecovery offers the backups of a persistent instance whose node is lost.
 func (w answer) adviseInstanceRecovery(i *model.Instance) {
-	if !state.IsPersistent(i) {
+	if w.adviseOnEndedKey(w.View.NodeByUID(i.NodeUID)) || !state.IsPersistent(i) {
 		return
 	}
 	o := w.View.VolumeRecord(i.Root.Volume)

@@ -29,6 +29,9 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 		w.silent(n)
 	default:
 		w.because("%s", n.StatusReason)
+		if w.adviseOnEndedKey(n) {
+			break
+		}
 		if n.Status == model.Pruned {
 			w.adviseOnServerMove(n)
 		}
@@ -120,6 +123,9 @@ func (w answer) silent(n *model.Node) {
 	if names := w.instancesOn(n, "it is unknown whether its instances still run: "); names != "" {
 		w.because("%s", names)
 	}
+	if w.adviseOnEndedKey(n) {
+		return
+	}
 	w.adviseOnServerMove(n)
 	w.advise(model.Remedy{
 		Title: "Check its agent", Text: "check its agent on " + n.Hostname + ": %s",
@@ -162,7 +168,7 @@ func (w answer) adviseNodeRecovery(n *model.Node) bool {
 
 // removeNode advises the recovery instead while that is due, because a removal brings no data back.
 func (w answer) removeNode(n *model.Node) {
-	if w.adviseNodeRecovery(n) {
+	if w.adviseOnEndedKey(n) || w.adviseNodeRecovery(n) {
 		return
 	}
 	w.advise(model.Remedy{

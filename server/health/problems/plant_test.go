@@ -244,6 +244,12 @@ func serverFaults() map[string]fault {
 				cluster.Must(cluster.Traffic.SetForwarding(fixture.Ctx, model.SetForwardingInput{Mode: new(model.ForwardAll)}))
 			}
 		},
+		"UNCONFINED": func(t *testing.T, cluster *testCluster) func() {
+			cluster.Runs(webApp())
+			fixture.NoError(t, fixture.UseFirstDefaults(fixture.Ctx, cluster.Registry, "web"))
+			cluster.Runs(model.DeployAppInput{Env: model.Map{"A": "with the older defaults"}})
+			return func() { cluster.Runs(model.DeployAppInput{Runtime: model.Runtime{UserNamespace: new(false)}}) }
+		},
 		"INSECURE": func(_ *testing.T, cluster *testCluster) func() {
 			cluster.Setup.Opts.Insecure = "192.0.2.1:9000"
 			cluster.restartServer()

@@ -27,7 +27,7 @@ func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
 
 		for range 3 { // after 0, 20 and 40 seconds
 			fixture.Equal(t, "whether the condition holds", true, hasClusterCondition(cluster, code))
-			fixture.Equal(t, "whether it is in degradedBecause", true, len(cluster.ClusterHealth().DegradedBecause) > 0)
+			fixture.Equal(t, "whether the cluster has a problem", true, cluster.CountProblems() > 0)
 			cluster.RunFor(20 * time.Second)
 		}
 		runUntilNoProblem(t, cluster, code)

@@ -31,9 +31,8 @@ type status struct {
 	Hosts     []string
 	Run       string // changes at each start
 
-	Silent      []ID // the members that its calls do not reach
-	LacksRoom   bool // for a file of another member
-	ChangesKeys bool // always true; a leader of 0.11.0 sends new keys only to such a member
+	Silent    []ID // the members that its calls do not reach
+	LacksRoom bool // for a file of another member
 
 	Checksums []checksum // oldest first
 }
@@ -42,7 +41,7 @@ func (g *Group) status() status {
 	s := status{
 		ID: g.self.ID, Version: g.Version, Term: g.raft.CurrentTerm(), Logged: g.raft.LastIndex(), Time: g.Now(),
 		Settings: g.Settings, Hosts: g.Hosts, Timeout: g.Timeout, Run: g.run,
-		LacksRoom: g.lacksSpace.Load(), ChangesKeys: true, Checksums: g.ownChecksums(),
+		LacksRoom: g.lacksSpace.Load(), Checksums: g.ownChecksums(),
 	}
 	problem := errStalled
 	if !g.stalled.Load() {

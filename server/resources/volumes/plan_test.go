@@ -113,8 +113,10 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 		f.Advance(15 * time.Second)
 		o := &model.Volume{Name: "v"}
 		fixture.Equal(t, "the owner", "db", f.Seen(fixture.Ctx).VolumeOwner(o))
-		fixture.Equal(t, "the apps", []string{"older", "db"}, f.Seen(fixture.Ctx).VolumeApps(o))
-		_, _, err := f.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "v"})
+		users, err := f.Seen(fixture.Ctx).LinkedApps(model.LinkSource{Volume: o}, model.PageInput{})
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the number of apps", 2, len(users.Edges))
+		_, _, err = f.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "v"})
 		fixture.WantCode(t, err, model.Conflict)
 		_, _, err = f.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "v", Force: true})
 		fixture.NoError(t, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -61,7 +62,7 @@ func keyCreateCommand(cli *kit.CLI) *cobra.Command {
 			if c.Flags().Changed("project") && scope.Project == "" { // as from a variable that is not set
 				return model.InvalidField("project", "it is empty; name the project of the key")
 			}
-			if !scope.Unlimited() || len(scope.Grants) > 0 {
+			if !reflect.ValueOf(scope).IsZero() { // also for --node "", whose empty list Validate refuses
 				in.Scope = &scope
 			}
 			if c.Flags().Changed("expires") {

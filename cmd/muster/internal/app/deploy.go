@@ -44,7 +44,8 @@ a setting.
 
 --file reads the whole specification from YAML, with the field names of DeployAppInput in
 the GraphQL schema; cpus, memory, disk and upload are written as for the flags. What the
-file lacks returns to its default, also replicas and variables. Flags override the file.`
+file lacks returns to its default, also replicas and variables. Domains from --host stay,
+and the loss of a variable from --env-file is a risk. Flags override the file.`
 
 const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3 --port 8080 --memory 256M --wait
   muster deploy web --image acme/web:1.5 --before-deploy './manage migrate' --wait

@@ -142,6 +142,7 @@ func (d *appFlags) input(
 		return in, err
 	}
 	in.Env, in.RemoveEnv, in.RequestID = spec.MergeMaps(in.Env, env), d.removeEnv, s.RequestID
+	in.RequiredEnv = s.Env.NamesFromFiles()
 	return in, d.origin.ExplainError(in.Validate())
 }
 
@@ -229,10 +230,14 @@ func (d *appFlags) applyHosts(in *model.DeployAppInput) (err error) {
 	for _, text := range d.removeHosts {
 		in.Hosts = slices.DeleteFunc(in.Hosts, func(h model.HostInput) bool { return host.Same(h.Host, text) })
 	}
+	inFile := len(in.Hosts)
 	for _, text := range d.hosts {
 		if in.Hosts, err = host.Merge(in.Hosts, text); err != nil {
 			return err
 		}
+	}
+	for k := inFile; k < len(in.Hosts); k++ {
+		in.Hosts[k].Pinned = new(true) // or the next file would remove the domain
 	}
 	return nil
 }

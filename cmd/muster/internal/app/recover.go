@@ -43,7 +43,7 @@ func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 			return recoverApp(c.Context(), cli, in, consent, detach)
 		},
 	}
-	c.Flags().StringVar(&in.Backup, "backup", "",
+	c.Flags().Var(flagvalue.NonEmpty(&in.Backup), "backup",
 		"`ID` of a backup, which also selects those made together with it; if unset, the newest")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.Empty, "empty", false, "start with empty volumes, without the data")

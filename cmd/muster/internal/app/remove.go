@@ -31,7 +31,5 @@ func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 	}
 	declareAppWait(c.Flags(), &w)
 	consent.Declare(c.Flags())
-	c.Flags().BoolP("yes", "y", false, "has no effect: a risk needs --acknowledge")
-	c.Flags().Lookup("yes").Hidden = true
 	return c
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const clusterHealthLong = `Show the health of the cluster: why it is DEGRADED, the number of nodes and instances in
+const clusterHealthLong = `Show the health of the cluster: its worst problem, the number of nodes and instances in
 each status, conditions that need attention, and partition protection (the brake). That stops
 pruning while so many nodes are silent that the cause is probably the network or the
 server.
@@ -35,18 +35,13 @@ func Command(cli *kit.CLI) *cobra.Command {
 }
 
 func clusterHealthCommand(cli *kit.CLI) *cobra.Command {
-	c := &cobra.Command{
+	return &cobra.Command{
 		Use:   "health",
 		Short: "Show the health of the cluster",
 		Long:  clusterHealthLong,
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE:  func(c *cobra.Command, _ []string) error { return showHealth(c.Context(), cli) },
 	}
-	for _, name := range []string{"apps", "all"} {
-		c.Flags().Bool(name, false, "")
-		_ = c.Flags().MarkDeprecated(name, "the exit code always counts all problems")
-	}
-	return c
 }
 
 func showHealth(ctx context.Context, cli *kit.CLI) error {

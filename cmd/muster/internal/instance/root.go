@@ -166,7 +166,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 			return r.run(c.Context(), cli)
 		},
 	}
-	c.Flags().StringVar(&r.input.Backup, "backup", "", "`ID` of a backup of one of its volumes; if unset, the newest")
+	c.Flags().Var(flagvalue.NonEmpty(&r.input.Backup), "backup", "`ID` of a backup of one of its volumes; if unset, the newest")
 	c.Flags().StringVar(&r.node, "node", "", "the new `NODE`, by id or uid; if unset, any node with capacity")
 	c.Flags().BoolVar(&r.input.AllowEmpty, "allow-empty",
 		false, "let volumes without a backup start empty, except the root volume")

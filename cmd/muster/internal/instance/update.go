@@ -27,8 +27,8 @@ const updateLong = `Change the settings of an instance, without restarting it or
 resize a running instance, its node reserves the new size at once, but the new limits
 apply only after the next restart or reboot.
 
-To attach or detach a volume, stop the instance first. Detaching a volume does not
-delete its data.`
+To attach or detach a volume, or to change --user-namespace, stop the instance first.
+Detaching a volume does not delete its data.`
 
 const updateExamples = `  muster instance update dev --memory 2G
   muster instance update dev --restart on-failure --protected
@@ -96,6 +96,8 @@ type updateFlags struct {
 	domains     domainFlags
 	removeHosts []string
 	yes         bool
+
+	userNamespace bool
 }
 
 func updateCommand(cli *kit.CLI) *cobra.Command {
@@ -153,6 +155,7 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	f.StringArrayVarP(&u.attached, "volume", "v", nil, "volume to attach, as `NAME:/PATH` like at a launch; may be repeated")
 	f.StringArrayVar(&u.detached, "remove-volume", nil, "`VOLUME` to detach, by name or path; may be repeated")
 	f.BoolVarP(&u.yes, "yes", "y", false, yesUsage)
+	f.BoolVar(&u.userNamespace, "user-namespace", false, spec.UserNamespaceUsage)
 	u.lifeCycle.declare(f)
 	u.domains.declare(f)
 	f.StringSliceVar(&u.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")
@@ -168,6 +171,9 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 	in.SetLabels, in.RemoveVolumes = u.labels, u.detached
 	if in.Volumes, err = spec.ParseMounts(u.attached); err != nil {
 		return in, err
+	}
+	if f.Changed("user-namespace") {
+		in.UserNamespace = &u.userNamespace
 	}
 	in.RemoveHosts = u.removeHosts
 	if err := u.domains.applyTo(&in.Hosts); err != nil {

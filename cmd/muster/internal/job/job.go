@@ -23,8 +23,8 @@ const jobArgument = "a job's name or PROJECT/NAME"
 // Command returns `muster job`.
 func Command(cli *kit.CLI) *cobra.Command {
 	group := kit.NewGroup("job", "Jobs: commands that run on a schedule",
-		createCommand(cli), listCommand(cli), showCommand(cli), runCommand(cli), historyCommand(cli),
-		logsCommand(cli), cancelCommand(cli), removeCommand(cli))
+		createCommand(cli), updateCommand(cli), listCommand(cli), showCommand(cli), runCommand(cli),
+		historyCommand(cli), logsCommand(cli), cancelCommand(cli), removeCommand(cli))
 	cli.SetCompletionIn(group, "JOB", completeJobs)
 	return group
 }

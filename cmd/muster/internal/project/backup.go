@@ -97,7 +97,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 			return recoverProject(c.Context(), cli, in, consent, detach)
 		},
 	}
-	c.Flags().StringVar(&in.Backup, "backup", "",
+	c.Flags().Var(flagvalue.NonEmpty(&in.Backup), "backup",
 		"`ID` of a backup of one volume; the others get their newest backup that is not later")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.AllowEmpty, "allow-empty", false, "let volumes that have no backup start empty")

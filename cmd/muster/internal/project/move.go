@@ -37,7 +37,7 @@ func moveCommand(cli *kit.CLI) *cobra.Command {
 		RunE:        func(c *cobra.Command, args []string) error { return moveProject(c.Context(), cli, args[0], f) },
 	}
 	c.Flags().StringVar(&f.to, "to", "", "the new `NODE`, by id or uid")
-	c.Flags().StringVar(&f.from, "from", "", "move only what is on this `NODE`")
+	c.Flags().Var(flagvalue.NonEmpty(&f.from), "from", "move only what is on this `NODE`")
 	c.Flags().BoolVar(&f.plan, "plan", false, "print what would move, and change nothing")
 	c.Flags().BoolVar(&f.cancel, "cancel", false, "cancel the move in progress")
 	c.Flags().BoolVar(&f.detach, "detach", false, "do not wait")

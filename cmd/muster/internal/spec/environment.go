@@ -3,6 +3,7 @@ package spec
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -22,6 +23,7 @@ const maxEnvFile = 1 << 20
 // because other users can read command lines.
 type Environment struct {
 	given, files []string
+	fromFiles    []string // names, after Load
 }
 
 // Declare adds --env, with the given shorthand, and --env-file to f.
@@ -50,6 +52,7 @@ func (e *Environment) Load(std kit.Std) (model.Map, error) {
 		}
 		maps.Copy(env, variables)
 	}
+	e.fromFiles = slices.Sorted(maps.Keys(env))
 	for _, entry := range e.given {
 		if err := addVariable(env, entry, std.LookupEnv); err != nil {
 			key, _, _ := strings.Cut(entry, "=")
@@ -58,6 +61,9 @@ func (e *Environment) Load(std kit.Std) (model.Map, error) {
 	}
 	return env, nil
 }
+
+// NamesFromFiles returns the sorted names of the variables that Load has read from files.
+func (e *Environment) NamesFromFiles() []string { return e.fromFiles }
 
 // addVariable parses KEY=VALUE or KEY.
 func addVariable(env model.Map, entry string, lookup func(string) (string, bool)) error {

@@ -27,7 +27,7 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 	for _, name := range []string{"first", "second"} {
 		c.muster(exit.OK, "deploy main/"+name+" --image stand-in --replicas 0 --host a.internal/"+name+",allow-from=192.0.2.1")
 	}
-	c.muster(exit.Conflict, "app remove main/first --yes", opened, "needs --acknowledge PATH_OPENED:a.internal/first")
+	c.muster(exit.Conflict, "app remove main/first", opened, "needs --acknowledge PATH_OPENED:a.internal/first")
 	c.muster(exit.OK, "app remove main/first --acknowledge path-opened")
 	c.onTerminal(exit.OK, "app remove main/second", "y", opened, "Continue?")
 }

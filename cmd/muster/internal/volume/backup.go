@@ -103,8 +103,8 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 			return awaitUsersOf(c.Context(), api, job)
 		},
 	}
-	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
-	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
+	c.Flags().Var(flagvalue.NonEmpty(&in.Backup), "backup", "`ID` of the backup; if unset, the newest")
+	c.Flags().Var(flagvalue.NonEmpty(&in.As), "as", "`NAME` of the restored volume, to leave the present one as it is")
 	c.Flags().BoolVar(&in.StopApps, "stop-apps", false,
 		"after the download, stop its apps and their dependents, or its persistent instance, for the switch")
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -110,7 +111,7 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 			return err
 		},
 	}
-	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of a backup of its root volume; if unset, the newest")
+	c.Flags().Var(flagvalue.NonEmpty(&in.Backup), "backup", "`ID` of a backup of its root volume; if unset, the newest")
 	predecessor.declare(c)
 	DeclareDetachFlag(c, &detach)
 	return c

@@ -13,7 +13,7 @@ import (
 // advice states the promise that a kind of change breaks, and the compatible alternative.
 type advice struct{ promised, instead string }
 
-const deprecate = `keep it and mark it @deprecated, with what replaces it and the date in the reason`
+const deprecate = `keep it and mark it @deprecated, with what replaces it and the version that removes it`
 
 // breaking returns the kinds of changes that fail the check. Operations of an earlier release are not affected by the
 // other kinds that graphql-js reports.

@@ -26,18 +26,33 @@ func (r *Area) Forwarding(ctx context.Context) (*model.Forwarding, error) {
 	return f, nil
 }
 
-// ForwardingSymptoms returns the problem of a cluster whose nodes forward everything although nobody has chosen that.
-// muster cannot narrow the mode by itself, because a load balancer may depend on it.
+// ForwardingSymptoms returns the problem of a cluster whose nodes forward everything although nobody has chosen that,
+// or a notice for a mode OPEN that nobody may have chosen. muster cannot narrow the mode by itself, because a load
+// balancer may depend on it.
 func ForwardingSymptoms(v View) []state.Symptom {
-	if !base.InheritsForwarding(v) || base.Count(state.Where(v.LiveNodes(), canGuard)) == 0 {
+	stored := base.ValueOrZero(base.StoredForwarding(v))
+	isOpen := stored.Mode == model.ForwardOpen && !stored.IsModeChosen
+	if !isOpen && !base.InheritsForwarding(v) {
 		return nil
+	}
+	if base.Count(state.Where(v.LiveNodes(), canGuard)) == 0 {
+		return nil
+	}
+	mode := "all"
+	summary := "machines outside the cluster can reach every instance, also in private projects"
+	cause := "the forwarding mode is all, and no ADMIN has chosen a mode yet"
+	if isOpen {
+		mode = "open"
+		summary = "machines outside the cluster can reach every instance that is not in a private project"
+		cause = "the forwarding mode is open, which was the default of an earlier version, and no ADMIN has confirmed it"
 	}
 	return []state.Symptom{{
 		Code:     problemcode.ForwardingNotChosen,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
-		Summary:  "machines outside the cluster can reach every instance, also in private projects",
-		Because:  []string{"the forwarding mode is all, and no ADMIN has chosen a mode yet"},
+		Notice:   isOpen,
+		Summary:  summary,
+		Because:  []string{cause},
 		Remedies: []model.Remedy{{
 			Title: "Forward only what is published",
 			Text: "admit each load balancer that connects to instances with muster project allow PROJECT NETWORK, " +
@@ -46,7 +61,7 @@ func ForwardingSymptoms(v View) []state.Symptom {
 		}, {
 			Title:   "Keep the mode",
 			Text:    "or keep the mode: %s",
-			Command: "muster cluster forwarding all",
+			Command: "muster cluster forwarding " + mode,
 		}},
 	}}
 }
@@ -82,7 +97,11 @@ func (r *Area) SetForwarding(ctx context.Context, in model.SetForwardingInput) (
 		if err := editForwarding(v, f, in); err != nil {
 			return nil, err
 		}
-		next := &base.ForwardingSetting{Forwarding: *f, IsModeInherited: in.Mode == nil && base.InheritsForwarding(v)}
+		next := &base.ForwardingSetting{
+			Forwarding:      *f,
+			IsModeInherited: in.Mode == nil && base.InheritsForwarding(v),
+			IsModeChosen:    in.Mode != nil || base.ValueOrZero(base.StoredForwarding(v)).IsModeChosen,
+		}
 		if base.SameJSON(base.StoredForwarding(v), next) {
 			return f, nil
 		}

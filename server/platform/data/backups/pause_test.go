@@ -26,7 +26,6 @@ func TestBackups_WarnBeforeThePauseIsTooShort(t *testing.T) {
 		fixture.Equal(t, "the warning at half of the pause", false, warns())
 		backUpWithPause(f, 24*time.Second)
 		fixture.Equal(t, "the warning above", true, warns())
-		fixture.Equal(t, "reasons in degradedBecause", 0, len(f.ClusterHealth().DegradedBecause))
 		remedies := f.Insight.WhyCluster(fixture.Ctx).Problems[0].Remedies
 		fixture.Equal(t, "a remedy", "muster deploy web --backup-pause 0s --before-backup 'COMMAND'", remedies[0].Command)
 		fixture.Equal(t, "the other", "muster deploy web --backup-pause 1m12s", remedies[1].Command)

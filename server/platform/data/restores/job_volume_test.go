@@ -38,7 +38,11 @@ func TestJob_ItsVolumeBelongsToItsProject(t *testing.T) {
 			fixture.Equal(t, fmt.Sprint(c), c.want, fixture.OutcomeText(nil, s.Jobs.WarningsOf(fixture.Ctx, j)))
 			s.Must(s.Jobs.Remove(fixture.Ctx, j.Path()))
 		}
-		fixture.Equal(t, "the jobs", []string{"shop/tidy"}, s.Jobs.PathsUsing(fixture.Ctx, "data"))
+		users, err := s.Seen(fixture.Ctx).LinkedJobs(model.LinkSource{Volume: &model.Volume{Name: "data"}}, model.PageInput{})
+		fixture.NoError(t, err)
+		if len(users.Edges) != 1 || users.Edges[0].Node.Path() != "shop/tidy" {
+			t.Errorf("jobs of the volume = %v, want shop/tidy", users.Edges)
+		}
 	})
 }
 

@@ -111,12 +111,12 @@ export function SilenceDialog({ subject }: { subject?: string }): ReactNode {
   const { client, say } = useConsole();
   const submit = async (form: FormData): Promise<undefined> => {
     const input = {
-      subject: textOf(form, 'subject'),
+      subject: textOf(form, 'subject') || undefined,
       duration: textOf(form, 'duration'),
       reason: textOf(form, 'reason'),
     };
     await client.run(api.AlertSilenceSet, { input });
-    say(`Silenced ${input.subject || 'everything'} for ${input.duration}.`);
+    say(`Silenced ${input.subject ?? 'everything'} for ${input.duration}.`);
   };
   return (
     <Ask title="Silence alerts" submit="Silence" onSubmit={submit}>

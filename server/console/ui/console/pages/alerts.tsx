@@ -266,7 +266,7 @@ const silenceColumns: Column<Alerting['silences'][number]>[] = [
           look="small"
           whole
           op={api.AlertSilenceSet}
-          variables={{ input: { subject, duration: '0s' } }}
+          variables={{ input: { subject: subject || undefined, duration: '0s' } }}
         />
       </Buttons>
     ),

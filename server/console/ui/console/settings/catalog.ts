@@ -6,7 +6,7 @@ import { choice, command, content, flag, limit, lines, list, map, number, type S
 // The form derives these fields from others.
 type Derived = 'project' | 'publish' | 'removeEnv' | 'removeHosts' | 'reset' | 'replace' | 'runtime';
 type OnlyInFiles = 'volumeBackups';
-type OfRequest = 'requestId' | 'acknowledge' | 'ifVersion';
+type OfRequest = 'requiredEnv' | 'requestId' | 'acknowledge' | 'ifVersion';
 
 const ofImage = 'From the image';
 const each = (form: string): Partial<Setting> => ({ hint: `One ${form} per line.` });

@@ -14,6 +14,7 @@ import (
 type slot struct {
 	subject string
 	want    *model.Registration // desired entry; nil: none
+	retires bool                // want is nil, and the marker is to say that the entry is retired
 	version int                 // incremented with each change of want
 	digest  uint64              // of the message for want; 0: not encoded yet
 	seq     uint64              // sequence of the last message on the subject, as far as known
@@ -33,6 +34,7 @@ type job struct {
 	subject string
 	want    *model.Registration
 	data    []byte // want, encoded
+	retires bool
 	version int
 	seq     uint64
 	ours    bool
@@ -47,6 +49,7 @@ func (s *slot) job() job {
 	return job{
 		subject: s.subject,
 		want:    s.want,
+		retires: s.retires,
 		version: s.version,
 		seq:     s.seq,
 		ours:    s.ours,
@@ -168,7 +171,7 @@ func (k *Keeper) remove(ctx context.Context, j job) outcome {
 		// it.
 		late := j.tried && last.Sequence == j.seq
 		switch {
-		case hasExpired:
+		case hasExpired, j.retires && k.lacksRetirement(last):
 		case last.Gone == "" && last.Origin != k.opts.Origin && late:
 			return outcome{err: ErrOvertaken} // not ours to remove: check again later
 		case last.Gone == "" && last.Origin != k.opts.Origin, last.Gone != "" && !late:
@@ -176,7 +179,11 @@ func (k *Keeper) remove(ctx context.Context, j job) outcome {
 		}
 		j.seq = last.Sequence
 	}
-	seq, err := k.pub.Remove(ctx, j.subject, j.seq)
+	sendMarker := k.pub.Remove
+	if j.retires {
+		sendMarker = k.pub.Retire
+	}
+	seq, err := sendMarker(ctx, j.subject, j.seq)
 	return outcome{did: removed, seq: seq, known: err == nil, ours: err == nil, err: err}
 }
 

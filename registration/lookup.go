@@ -196,32 +196,42 @@ func (s *Stream) info(ctx context.Context, opts ...jetstream.StreamInfoOpt) (*je
 	return info, nil
 }
 
-// has reports whether the stream has a message on these subjects with at least that sequence. It asks the leader,
-// because replicas may not have the newest messages yet. The direct reads of [jetstream.Stream] may ask a replica.
+// has reports whether the stream has a message on these subjects with at least that sequence.
 func (s *Stream) has(ctx context.Context, subjects string, seq uint64) (bool, error) {
+	_, found, err := s.getHeader(ctx, map[string]any{"seq": seq, "next_by_subj": subjects})
+	return found, err
+}
+
+// getHeader returns the encoded header of the message that a request selects. It asks the leader, because replicas may
+// not have the newest messages yet. The direct reads of [jetstream.Stream] may ask a replica, and need another
+// permission.
+func (s *Stream) getHeader(ctx context.Context, request map[string]any) (header []byte, found bool, err error) {
 	ctx, done := s.conn.request(ctx, "")
 	defer done()
 	// With the setting strict, NATS 2.11 refuses unknown fields such as no_hdr.
-	body, err := json.Marshal(map[string]any{"seq": seq, "next_by_subj": subjects})
+	body, err := json.Marshal(request)
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
 	answer, err := s.conn.now().RequestWithContext(ctx, s.conn.api()+"STREAM.MSG.GET."+s.opts.Name, body)
 	if err != nil {
-		return false, classify(because(ctx, err))
+		return nil, false, classify(because(ctx, err))
 	}
 	var out struct {
-		Error *jetstream.APIError `json:"error"`
+		Error   *jetstream.APIError `json:"error"`
+		Message struct {
+			Header []byte `json:"hdrs"`
+		} `json:"message"`
 	}
 	if err := json.Unmarshal(answer.Data, &out); err != nil {
-		return false, classify(err)
+		return nil, false, classify(err)
 	}
 	switch {
 	case out.Error == nil:
-		return true, nil
+		return out.Message.Header, true, nil
 	case out.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound:
-		return false, nil
+		return nil, false, nil
 	default:
-		return false, classify(out.Error)
+		return nil, false, classify(out.Error)
 	}
 }

@@ -31,7 +31,9 @@ type Message struct {
 	Entry *model.Registration
 	// Gone is set for a marker.
 	Gone Reason
-	Err  error
+	// Retired is set for the marker of an entry that was withdrawn on purpose; see [FindRetired].
+	Retired bool
+	Err     error
 }
 
 // read parses a message of the stream. It does not decode what author has encoded; author may be nil.
@@ -39,7 +41,7 @@ func read(subject string, header nats.Header, data []byte, author *Keeper) Messa
 	m := Message{Subject: subject, Origin: header.Get(headerOrigin), TTL: header.Get(headerTTL)}
 	switch reason := Reason(header.Get(headerReason)); {
 	case reason == Expired || reason == Removed || reason == Purged:
-		m.Gone = reason
+		m.Gone, m.Retired = reason, header.Get(headerOwnReason) == reasonRetired
 		return m
 	case reason != "" && len(data) == 0:
 		// The reason is unknown, but an empty message certainly is no entry.

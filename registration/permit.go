@@ -39,6 +39,13 @@ func (p permitted) Remove(ctx context.Context, subject string, after uint64) (ui
 	return p.Publisher.Remove(ctx, subject, after)
 }
 
+func (p permitted) Retire(ctx context.Context, subject string, after uint64) (uint64, error) {
+	if err := p.permit(ctx); err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return p.Publisher.Retire(ctx, subject, after)
+}
+
 // permittedBatches asks once for all messages of a batch.
 type permittedBatches struct {
 	permitted

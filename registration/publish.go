@@ -22,6 +22,10 @@ const (
 	headerReason  = "Nats-Marker-Reason"
 	headerOrigin  = "Muster-Origin"
 	rollupSubject = "sub"
+
+	// headerOwnReason refines headerReason, in which ccm's readers refuse any word that they don't know.
+	headerOwnReason = "Muster-Reason"
+	reasonRetired   = "Retired"
 )
 
 // Error codes of the server.
@@ -69,6 +73,8 @@ type Publisher interface {
 	Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error)
 	// Remove replaces an entry by a marker, which informs followers that it is gone, and returns the marker's sequence.
 	Remove(ctx context.Context, subject string, after uint64) (uint64, error)
+	// Retire is Remove with a marker that says that the entry is retired; see [FindRetired].
+	Retire(ctx context.Context, subject string, after uint64) (uint64, error)
 	// Last returns the last message on a subject, or nil when there is none.
 	Last(ctx context.Context, subject string) (*Message, error)
 	Kind() Kind
@@ -103,6 +109,17 @@ func (p *jetStream) publish(ctx context.Context, subject string, r *model.Regist
 
 func (p *jetStream) Remove(ctx context.Context, subject string, after uint64) (uint64, error) {
 	return p.send(ctx, marker(subject, p.stream.MaxAge()), after)
+}
+
+func (p *jetStream) Retire(ctx context.Context, subject string, after uint64) (uint64, error) {
+	return p.send(ctx, retirementMarker(subject, p.stream.MaxAge()), after)
+}
+
+// retirementMarker returns the message that replaces a retired entry.
+func retirementMarker(subject string, ttl time.Duration) *nats.Msg {
+	msg := marker(subject, ttl)
+	msg.Header.Set(headerOwnReason, reasonRetired)
+	return msg
 }
 
 // marker returns the message that replaces a removed entry.
@@ -192,6 +209,10 @@ func (p *plain) Remove(_ context.Context, subject string, _ uint64) (uint64, err
 	return 0, p.send(marker(subject, DefaultMaxAge))
 }
 
+func (p *plain) Retire(_ context.Context, subject string, _ uint64) (uint64, error) {
+	return 0, p.send(retirementMarker(subject, DefaultMaxAge))
+}
+
 func (p *plain) send(msg *nats.Msg) error {
 	p.conn.renew()
 	if err := p.conn.now().PublishMsg(msg); err != nil {
@@ -213,5 +234,7 @@ func (noop) Kind() Kind { return Noop }
 func (noop) Publish(context.Context, *model.Registration, uint64) (uint64, error) { return 0, nil }
 
 func (noop) Remove(context.Context, string, uint64) (uint64, error) { return 0, nil }
+
+func (noop) Retire(context.Context, string, uint64) (uint64, error) { return 0, nil }
 
 func (noop) Last(context.Context, string) (*Message, error) { return nil, nil }

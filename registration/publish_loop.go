@@ -164,18 +164,25 @@ func (k *Keeper) Update(changes map[string]*model.Registration, spared ...string
 }
 
 func (k *Keeper) setLocked(subject string, want *model.Registration) {
-	s, ok := k.slots[subject]
-	if !ok {
+	if s := k.slots[subject]; s == nil || !reflect.DeepEqual(s.want, want) {
+		k.desireLocked(subject, want)
+	}
+}
+
+// desireLocked gives a subject a new desired entry, makes its job due, and returns its slot.
+func (k *Keeper) desireLocked(subject string, want *model.Registration) *slot {
+	s := k.slots[subject]
+	if s == nil {
 		s = &slot{subject: subject, index: -1}
 		k.slots[subject] = s
-	} else if reflect.DeepEqual(s.want, want) {
-		return
 	}
-	s.want, s.there, s.fails = want, false, 0
+	s.want, s.retires = want, false
+	s.there, s.fails = false, 0
 	s.digest = 0
 	k.markLocked(s, nil)
 	s.version++
 	k.scheduleLocked(s, time.Now())
+	return s
 }
 
 // Desires reports whether a subject has a desired entry.

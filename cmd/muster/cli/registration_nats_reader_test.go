@@ -18,6 +18,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -59,16 +60,21 @@ func jetStreamSubjectsIn(text string) []string {
 	return regexp.MustCompile(`\$JS\.[\w.*>]+`).FindAllString(text, -1)
 }
 
-// The manual and the error message advise the same rights for a reader. Those rights suffice for every command, and
-// reach no other stream of the account.
-func TestNATS_AdvisedRightsOfAReaderReachOnlyTheFeed(t *testing.T) {
-	t.Parallel()
+// advisedSubjects returns the subjects to which the manual lets a reader publish.
+func advisedSubjects(t *testing.T) []string {
 	manual, err := os.ReadFile("../../../docs/api/nats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, permissions, _ := strings.Cut(string(manual), "\n## Permissions\n")
-	advised := jetStreamSubjectsIn(permissions)
+	return jetStreamSubjectsIn(permissions)
+}
+
+// The manual and the error message advise the same rights for a reader. Those rights suffice for every command, and
+// reach no other stream of the account.
+func TestNATS_AdvisedRightsOfAReaderReachOnlyTheFeed(t *testing.T) {
+	t.Parallel()
+	advised := advisedSubjects(t)
 	f := startNATSWithUsers(t, advised)
 	f.publish(byOthers(), 1)
 	orders, err := f.conn.JetStream().CreateStream(t.Context(), jetstream.StreamConfig{Name: "ORDERS", AllowDirect: true})
@@ -152,4 +158,40 @@ func TestNATS_RenderKeepsTheEntriesOfAStoppedServer(t *testing.T) {
 	if got := strings.Count(events.text, `"port":1,`); got != 1 {
 		t.Errorf("the refreshed entry has %d events, want 1:\n%s", got, events.text)
 	}
+}
+
+// render keeps the last backend of a name after a failure, but drops it when its marker says that it is retired. The
+// rights of a reader suffice for that.
+func TestNATS_RenderDropsARetiredBackend(t *testing.T) {
+	t.Parallel()
+	f := startNATSWithUsers(t, advisedSubjects(t))
+	f.flags = []string{"--nats-url", "nats://reader:pw@" + f.address}
+	cluster := registration.NewJetStream(registration.NewStream(f.conn, registration.StreamOptions{}), "c-1")
+	web := &model.Registration{
+		Cluster: "prod", Protocol: "prometheus", Service: "web", Address: "10.0.0.1", Port: new(80), Priority: 1,
+	}
+	sequence, err := cluster.Publish(t.Context(), web, 0)
+	f.check(err)
+	f.want(renderFromNATS, exit.OK, "rendered")
+
+	sequence, err = cluster.Remove(t.Context(), registration.Subject(web), sequence)
+	f.check(err)
+	f.want(renderFromNATS, exit.Refused, "keeps the previous entries")
+	f.wantFile("80 ")
+
+	sequence, err = cluster.Retire(t.Context(), registration.Subject(web), sequence)
+	f.check(err)
+	f.want(renderFromNATS+" --dry-run", exit.OK, "+9 ")
+	f.want(renderFromNATS, exit.OK, "rendered")
+	f.wantFile("9 ") // the placeholder
+
+	sequence, err = cluster.Publish(t.Context(), web, sequence)
+	f.check(err)
+	renders := f.watch(renderFromNATS + " --watch --quiet 10ms")
+	renders.await("rendered")
+	f.wantFile("80 ")
+	_, err = cluster.Retire(t.Context(), registration.Subject(web), sequence)
+	f.check(err)
+	renders.await("rendered")
+	f.wantFile("9 ")
 }

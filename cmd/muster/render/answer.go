@@ -17,7 +17,7 @@ type Answer struct {
 	epoch    string  // of the server's change log, or of the stream; empty: unknown
 	revision int64   // of that change log; 0: unknown
 	holder   *holder // of the render that runs a template with this answer; nil: none
-	// findRetired asks the server about the services of saved entries. The renderer sets it.
+	// findRetired asks the source which saved entries are retired. The renderer sets it.
 	findRetired func(saved results) map[string]bool
 
 	hasExpired bool // some entries have expired and are kept, so no file is known to be up to date

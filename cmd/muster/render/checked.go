@@ -76,6 +76,8 @@ type StreamSource interface {
 	Source
 	// StreamID identifies the stream from which the latest lookup or synced watch has read.
 	StreamID() string
+	// RetiredEntries returns those of some entries that their cluster has withdrawn on purpose.
+	RetiredEntries(ctx context.Context, entries []*model.Entry) ([]*model.Entry, error)
 }
 
 // streamEpochPrefix begins the epoch of a stream, which therefore never equals that of a server.

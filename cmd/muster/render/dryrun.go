@@ -21,7 +21,7 @@ func (r *Renderer) DryRun(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	a := r.answerWithEpoch(ctx, found)
-	a.findRetired = func(saved results) map[string]bool { return r.retiredOwners(ctx, saved) }
+	a.findRetired = func(saved results) map[string]bool { return r.findRetired(ctx, saved, a.Entries) }
 	var problems []error
 	for i := range r.targets {
 		problems = append(problems, dryRun(w, &output{Target: &r.targets[i]}, a))

@@ -21,6 +21,10 @@ type streamSource struct{ *source }
 
 func (streamSource) StreamID() string { return "stream-1" }
 
+func (streamSource) RetiredEntries(context.Context, []*model.Entry) ([]*model.Entry, error) {
+	return nil, nil
+}
+
 // runningRender is a renderer that runs in virtual time until the test ends. Its file lists addresses, and may become
 // empty. Its log is the file log in its directory.
 type runningRender struct{ *kept }

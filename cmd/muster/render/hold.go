@@ -24,7 +24,7 @@ type holder struct {
 	target   *Target
 	previous state // of the present file; empty in the first attempt, which therefore holds nothing
 	answer   *Answer
-	retired  map[string]bool // ids of the services of previous entries that were stopped or removed on purpose
+	retired  map[string]bool // see Renderer.findRetired
 
 	next     results
 	checked  map[string]checkedCounts // by lookup

@@ -93,7 +93,7 @@ func (r *Renderer) close() error {
 
 // pass renders all files from one answer, then runs the necessary reload commands.
 func (r *Renderer) pass(ctx context.Context, a *Answer) error {
-	a.findRetired = func(saved results) map[string]bool { return r.retiredOwners(ctx, saved) }
+	a.findRetired = func(saved results) map[string]bool { return r.findRetired(ctx, saved, a.Entries) }
 	var failed, accepted []*output
 	for _, o := range r.outputs {
 		o.render(ctx, a, r.opts.Log)

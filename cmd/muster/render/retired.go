@@ -28,6 +28,42 @@ const (
 	placeholderOwner   = "placeholder"
 )
 
+// findRetired returns what is retired among a file's saved entries: the ids of services if the source is a server, and
+// the keys of entries if it is the stream, which knows no services.
+func (r *Renderer) findRetired(ctx context.Context, saved results, present []*model.Entry) map[string]bool {
+	if stream, ok := r.source.(StreamSource); ok {
+		return r.retiredKeys(ctx, stream, departedEntries(saved, present))
+	}
+	return r.retiredOwners(ctx, saved)
+}
+
+// departedEntries returns the saved entries that have left the feed, each of them once.
+func departedEntries(saved results, present []*model.Entry) []*model.Entry {
+	departed := map[string]*model.Entry{}
+	for _, entries := range saved.Registrations {
+		for _, entry := range entries {
+			departed[entry.Key] = &entry
+		}
+	}
+	for _, entry := range present {
+		delete(departed, entry.Key)
+	}
+	return slices.Collect(maps.Values(departed))
+}
+
+// retiredKeys returns the keys of the retired ones among some entries. Without an answer, none counts as retired.
+func (r *Renderer) retiredKeys(ctx context.Context, stream StreamSource, entries []*model.Entry) map[string]bool {
+	found, err := stream.RetiredEntries(ctx, entries)
+	if err != nil {
+		r.opts.Log.Debug("the stream does not say which entries were withdrawn on purpose", "err", err)
+	}
+	retired := map[string]bool{}
+	for _, entry := range found {
+		retired[entry.Key] = true
+	}
+	return retired
+}
+
 // retiredOwners returns the retired ones among the services of a file's entries. Without an answer of the server, as
 // from an older version, none counts as retired.
 func (r *Renderer) retiredOwners(ctx context.Context, saved results) map[string]bool {
@@ -56,8 +92,11 @@ func (r *Renderer) retiredOwners(ctx context.Context, saved results) map[string]
 	return retired
 }
 
-// isRetired reports whether an entry is a placeholder, or all of its owners are retired.
+// isRetired reports whether an entry is a placeholder, is retired itself, or has only retired owners.
 func (h *holder) isRetired(entry model.Entry) bool {
+	if h.retired[entry.Key] {
+		return true
+	}
 	isActive := func(owner string) bool {
 		if owner == model.ManualOwner {
 			return !h.hasServerHad(entry) || h.isRegistered(endpointOf(&entry))

@@ -15,6 +15,7 @@ type publishedEntries struct {
 	changes           controller.Changes
 	lastFullPass      time.Time       // when the feed last received all entries
 	awaitingHeartbeat map[string]bool // keys of the entries that the feed may not refresh yet
+	withdrawals       withdrawals
 }
 
 // publish passes changed own entries to the feed. The feed receives all of them at the start, after the state was
@@ -27,6 +28,8 @@ func (r *Area) publish(ctx context.Context, published *publishedEntries) {
 	v := r.View()
 	feed, acceptsDifferences := r.Feed.(FeedUpdater)
 	isFullPassDue := time.Since(published.lastFullPass) >= controller.FullPassEvery
+	// The retirements come first, or a retired entry would get an ordinary marker before its own.
+	r.retireEntries(v, &published.withdrawals, changes, !hasAllChanges || isFullPassDue)
 	if !acceptsDifferences || !hasAllChanges || isFullPassDue {
 		published.lastFullPass = time.Now()
 		published.awaitingHeartbeat = map[string]bool{}

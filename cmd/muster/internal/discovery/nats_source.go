@@ -66,6 +66,10 @@ func openNATS(cli *kit.CLI, flags *natsFlags, log *slog.Logger) (render.Source, 
 
 func (s *natsSource) StreamID() string { return s.streamID }
 
+func (s *natsSource) RetiredEntries(ctx context.Context, entries []*model.Entry) ([]*model.Entry, error) {
+	return registration.FindRetired(ctx, s.stream, entries)
+}
+
 func (s *natsSource) Registrations(
 	ctx context.Context, filter model.RegistrationFilter, preferred bool,
 ) (*client.Entries, error) {

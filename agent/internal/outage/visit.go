@@ -15,6 +15,9 @@ import (
 // slowAfter is the wait from which a request starts probes, and speaks for their failure until it has a result.
 const slowAfter = 2 * time.Second
 
+// ErrPostponed ends a visit without a result, because the request will be sent again in another visit.
+var ErrPostponed = errors.New("it has waited")
+
 // Visit follows one request of a visitor. The caller provides it, so that it needs no allocation.
 type Visit struct {
 	monitor *Monitor
@@ -85,6 +88,10 @@ func (m *Monitor) Send(
 ) (*http.Response, error) {
 	m.beginVisit(v, r, front)
 	response, err := send(r)
+	if errors.Is(err, ErrPostponed) {
+		v.endWith(func() {})
+		return nil, err
+	}
 	if err != nil {
 		v.endWith(v.judgeError)
 		return nil, err

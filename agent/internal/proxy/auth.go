@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/outage"
 	"github.com/muster-cloud/muster/internal/net/routing"
 )
 
@@ -45,7 +46,9 @@ func (x *exchange) checkAuth(guard *routing.Route) bool {
 	answer, err := x.askAboutPaths(auth, paths)
 	if err != nil {
 		x.failure = fmt.Errorf("forward authentication: %w", err)
-		x.writePage(http.StatusServiceUnavailable)
+		if !x.hasWaited() {
+			x.writePage(http.StatusServiceUnavailable)
+		}
 		return false
 	}
 	if !answer.admits() {
@@ -136,6 +139,10 @@ func (x *exchange) callAuth(auth *routing.Auth, path string) (authAnswer, error)
 		route:   &auth.Route,
 	}
 	response, err := call.RoundTrip(r)
+	for errors.Is(err, errWaited) && !call.isTableOutdated() { // the question itself passes no guards
+		call.visit = outage.Visit{}
+		response, err = call.RoundTrip(r.Clone(ctx)) // a transport may still read the previous one
+	}
 	if err != nil {
 		return authAnswer{}, err
 	}

@@ -31,6 +31,9 @@ type exchange struct {
 	backend *backend       // nil: none was tried
 	visit   outage.Visit
 
+	tried   []*backend // that have received the request, and have failed
+	counted []*limiter // that have counted the request
+
 	identity http.Header // from forward authentication, for the request
 	cookies  []string    // likewise, for the response
 

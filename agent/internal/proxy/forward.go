@@ -83,6 +83,7 @@ func (x *exchange) answerFailure(_ http.ResponseWriter, r *http.Request, err err
 	x.failure = err
 	switch {
 	case x.status != 0: // the connection has left HTTP
+	case x.hasWaited(): // the next admission answers
 	case x.body.failed.Load():
 		x.writePage(http.StatusBadRequest)
 	case r.Context().Err() != nil:

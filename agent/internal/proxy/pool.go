@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -132,86 +131,81 @@ func (p *pool) pickBackend(tried []*backend) (best *backend) {
 }
 
 // awaitBackend holds a request until there is a backend.
-func (p *pool) awaitBackend(ctx context.Context, began time.Time) (*backend, error) {
+func (p *pool) awaitBackend(ctx context.Context, began time.Time) error {
 	own := p.held.Add(1)
 	defer p.held.Add(-1)
 	all := p.allHeld.Add(1)
 	defer p.allHeld.Add(-1)
 	if own > maxHeldPerApp || all > maxHeld {
-		return nil, errTooMany
+		return errTooMany
 	}
 	p.outage.CompareAndSwap(nil, new(time.Now()))
 	for tick := time.Tick(holdPoll); !p.stopped.Load(); {
-		if b := p.pickBackend(nil); b != nil {
-			return b, nil
+		if p.pickBackend(nil) != nil {
+			return nil
 		}
 		// Each request waits for one probe, because the outage may just have ended.
 		outage := p.outage.Load()
 		isOver := outage != nil && time.Since(*outage) >= holdTime && time.Since(began) > probePause+holdPoll
 		if isOver || time.Since(began) >= holdTime {
-			return nil, errNoReplica
+			return errNoReplica
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		case <-tick:
 		}
 	}
-	return nil, errStopped
+	return errStopped
 }
 
-// findBackend returns a backend of the request's route, and its pool. It holds the request if there is none.
-func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
-	for p := x.table.poolOf(x.route); ; {
-		if b := x.stickyBackend(p, tried); b != nil {
-			return b, p, nil
-		}
-		if b := p.pickBackend(tried); b != nil {
-			return b, p, nil
-		}
-		b, err := p.awaitBackend(x.request.Context(), x.began)
-		if !errors.Is(err, errStopped) {
-			return b, p, err
-		}
-		// The pool also stops when the route gets another port, protocol or server.
-		t := x.proxy.table.Load()
-		now := t.findRoute(x.host, x.request.URL.Path)
-		if now == nil || now.App != x.route.App || t.poolOf(now) == nil || t.poolOf(now) == p {
-			return nil, nil, err
-		}
-		p = t.poolOf(now)
+// findBackend returns a backend of the request's pool. If there is none, it holds the request. It returns errWaited
+// after that, and if the table has changed.
+func (x *exchange) findBackend(p *pool) (*backend, error) {
+	b := x.stickyBackend(p, x.tried)
+	if b == nil {
+		b = p.pickBackend(x.tried)
 	}
+	// The table is compared after the choice, because a restriction arrives before the backend that relies on it.
+	if x.isTableOutdated() {
+		return nil, errWaited
+	}
+	if b != nil {
+		return b, nil
+	}
+	err := p.awaitBackend(x.request.Context(), x.began)
+	isReplaced := errors.Is(err, errStopped) && x.isTableOutdated() // as for another port, protocol or server
+	if err == nil || isReplaced {
+		return nil, errWaited
+	}
+	return nil, err
 }
 
-// sendToPool sends the request to a backend of its route, and to another one if that is safe.
+// sendToPool sends the request to a backend of its route. If that fails and another attempt is safe, it returns
+// errWaited.
 func (x *exchange) sendToPool(r *http.Request) (*http.Response, error) {
-	if r.Body != nil {
-		r.Body = io.NopCloser(r.Body) // a failed attempt closes it
+	p := x.table.poolOf(x.route)
+	b, err := x.findBackend(p)
+	x.backend = b
+	if err != nil {
+		return nil, err
 	}
-	var tried []*backend
-	for {
-		b, p, err := x.findBackend(tried)
-		x.backend = b
-		if err != nil {
-			return nil, err
-		}
-		r.URL.Scheme = b.scheme
-		r.URL.Host = b.address
-		response, err := x.sendToBackend(r)
-		switch {
-		case err == nil:
-			p.outage.Store(nil)
-			return response, nil
-		case r.Context().Err() != nil, time.Since(x.began) > holdTime, x.body.touched.Load():
-			return nil, err
-		case errors.Is(err, errUnreachable):
-		case isRepeatable(r) && len(tried)+1 < maxSends:
-			tried = append(tried, x.backend)
-		default:
-			return nil, err
-		}
-		r = r.Clone(r.Context()) // a transport may still read the previous one
+	r.URL.Scheme = b.scheme
+	r.URL.Host = b.address
+	response, err := x.sendToBackend(r)
+	switch {
+	case err == nil:
+		p.outage.Store(nil)
+		return response, nil
+	case r.Context().Err() != nil, time.Since(x.began) > holdTime, x.body.touched.Load():
+		return nil, err
+	case errors.Is(err, errUnreachable):
+		return nil, errWaited
+	case isRepeatable(r) && len(x.tried)+1 < maxSends:
+		x.tried = append(x.tried, b)
+		return nil, errWaited
 	}
+	return nil, err
 }
 
 func isRepeatable(r *http.Request) bool {

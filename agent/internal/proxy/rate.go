@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -54,7 +55,12 @@ func (x *exchange) checkRate(guard *routing.Route) bool {
 	if rate == nil {
 		return true
 	}
-	wait := x.table.limiters[limiterKey{x.table.Site(x.host).Name, guard.Path, *rate}].takeTurn(x.client, *rate)
+	limit := x.table.limiters[limiterKey{x.table.Site(x.host).Name, guard.Path, *rate}]
+	if slices.Contains(x.counted, limit) { // in an earlier admission
+		return true
+	}
+	x.counted = append(x.counted, limit)
+	wait := limit.takeTurn(x.client, *rate)
 	if wait > 0 {
 		x.Header().Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
 		x.writePage(http.StatusTooManyRequests)

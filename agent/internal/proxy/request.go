@@ -19,7 +19,6 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{
 		ResponseWriter: w,
 		proxy:          p,
-		table:          p.table.Load(),
 		request:        r,
 		began:          time.Now(),
 		deadlines:      deadlines{writer: w},
@@ -30,13 +29,27 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 		x.request = new(*r) // the server looks at its own body
 		x.request.Body = x.watchBody()
 	}
+	defer p.recorder.recordRequest(x)
+	x.admitAndServe()
+	for x.hasWaited() {
+		if time.Since(x.began) > admissionTime {
+			x.writePage(http.StatusServiceUnavailable)
+			return
+		}
+		x.admitAndServe()
+	}
+}
+
+// admitAndServe answers the request by the present table, unless the request has to wait; see errWaited.
+func (x *exchange) admitAndServe() {
+	x.beginAdmission()
 	if x.answerChallenge() {
 		return
 	}
+	r := x.request
 	x.client, x.secure = identifyClient(r, x.table.node.TrustedProxies)
 	clean := cleanPath(r.URL.Path)
 	x.route = x.table.findRoute(x.host, clean)
-	defer p.recorder.recordRequest(x)
 	switch {
 	case x.route == nil:
 		x.writePage(http.StatusNotFound)

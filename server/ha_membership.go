@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/loopback"
+	"github.com/muster-cloud/muster/internal/net/tcplimit"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
@@ -137,7 +138,11 @@ func (s *Server) enterGroup(g *quorum.Group) error {
 		s.recordGroup(g.Self().GroupID())
 	}
 	calls := http.NewServeMux()
-	calls.Handle("/", g.Handler())
+	groupCalls := g.Handler()
+	calls.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		tcplimit.Set(connOf(r), 0) // otherwise a copy over a slow link would look stalled
+		groupCalls.ServeHTTP(w, r)
+	})
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
 	calls.HandleFunc("POST "+markerPath, s.serveMarker)
 	calls.HandleFunc("POST "+encryptionPath, s.serveEncryption)

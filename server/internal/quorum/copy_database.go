@@ -42,7 +42,7 @@ func (g *Group) copyDatabase(index uint64) error {
 	}
 	defer os.Remove(f.Name())
 	fits := func(size int64) error { return g.checkDiskSpace(2*size, 0) } // installing writes it once more
-	if err := errors.Join(g.download(g.life, from, databasePath, f, fits), f.Close()); err != nil {
+	if err := errors.Join(g.downloadFile(g.life, from, databasePath, f, fits), f.Close()); err != nil {
 		return failedCopy{fmt.Errorf("copy the database of %s: %w", from.ID.Name(), err)}
 	}
 	if err := g.Database.Install(g.life, f.Name()); err != nil {
@@ -59,7 +59,7 @@ func (g *Group) serveDatabase(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.Close()
-	sendFile(w, f)
+	streamFile(w, f)
 }
 
 const outgoing = "outgoing-*.db"

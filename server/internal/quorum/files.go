@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -27,9 +28,13 @@ func (g *Group) listFiles() (all listing, err error) {
 }
 
 func (g *Group) listFilesOf(ctx context.Context, p Peer) (all listing, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*g.Timeout)
-	defer cancel()
-	err = g.Call(ctx, p, filesPath, nil, &all)
+	err = g.fetch(ctx, p, filesPath, 5*g.Timeout, func(body io.Reader, _ int64) error {
+		text, err := io.ReadAll(body) // to the end, so that the connection is used again
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(text, &all)
+	})
 	return all, err
 }
 
@@ -51,7 +56,7 @@ func (g *Group) serveFile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.Close()
-	sendFile(w, f)
+	streamFile(w, f)
 }
 
 // mirrorOrder is the body of the leader's call of mirrorPath.
@@ -62,7 +67,7 @@ type mirrorOrder struct {
 // serveMirror copies the files of the leader, which calls it.
 func (g *Group) serveMirror(w http.ResponseWriter, r *http.Request) {
 	var order mirrorOrder
-	if err := json.NewDecoder(r.Body).Decode(&order); err != nil {
+	if err := json.NewDecoder(patientBody(w, r)).Decode(&order); err != nil {
 		answer(w, nil, err)
 		return
 	}

@@ -157,7 +157,7 @@ func (g *Group) fetchFile(ctx context.Context, from Peer, f *scrub.Folder, name 
 	}
 	path := filesPath + "/" + f.Name() + "/" + name
 	fits := func(size int64) error { return g.checkDiskSpace(size, g.Reserve) }
-	if err = g.download(ctx, from, path, part, fits); err == nil {
+	if err = g.downloadFile(ctx, from, path, part, fits); err == nil {
 		if damage := f.Verify(name, io.NewSectionReader(part, 0, math.MaxInt64)); damage != nil {
 			err = fmt.Errorf("%w: %w", errDamagedCopy, damage)
 		}

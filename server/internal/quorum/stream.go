@@ -135,7 +135,7 @@ func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	conn := tls.Client(plain, s.config)
+	conn := tls.Client(&patientConn{Conn: plain}, s.config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close()
 		return nil, err

@@ -63,10 +63,11 @@ func (l *entryList) Install(_ context.Context, path string) error {
 type virtualMember struct {
 	*Group
 	data       entryList
-	silent     atomic.Bool // all that it sends or should receive is lost
-	firewalled atomic.Bool // it refuses new connections
-	full       atomic.Bool // its disk has room for 1000 bytes beside the reserve
-	requests   sync.Map    // of *atomic.Int64, by path
+	silent     atomic.Bool  // all that it sends or should receive is lost
+	firewalled atomic.Bool  // it refuses new connections
+	full       atomic.Bool  // its disk has room for 1000 bytes beside the reserve
+	bandwidth  atomic.Int64 // of each of its connections, in bytes a second; 0: unlimited
+	requests   sync.Map     // of *atomic.Int64, by path
 	leads      atomic.Pointer[Leadership]
 	accepted   chan net.Conn
 	closed     chan struct{}
@@ -222,13 +223,14 @@ func (c *virtualCluster) dial(ctx context.Context, from *virtualMember, address 
 		return nil, ctx.Err()
 	}
 	lost := func() bool { return from.silent.Load() || to.silent.Load() }
-	go relay(far, near, lost)
-	go relay(near, far, lost)
+	bandwidth := func() int64 { return cmp.Or(from.bandwidth.Load(), to.bandwidth.Load()) }
+	go relay(far, near, lost, bandwidth)
+	go relay(near, far, lost, bandwidth)
 	return caller, nil
 }
 
 // relay copies through a buffer, as a socket does. A blocked write would hold a mutex of TLS, and stop virtual time.
-func relay(to, from net.Conn, lost func() bool) {
+func relay(to, from net.Conn, lost func() bool, bandwidth func() int64) {
 	buffer := make(chan []byte, 256)
 	defer close(buffer)
 	go func() {
@@ -241,6 +243,9 @@ func relay(to, from net.Conn, lost func() bool) {
 		n, err := from.Read(packet)
 		if err != nil {
 			return
+		}
+		if limit := bandwidth(); limit > 0 {
+			time.Sleep(time.Duration(n) * time.Second / time.Duration(limit))
 		}
 		if !lost() {
 			buffer <- slices.Clone(packet[:n])

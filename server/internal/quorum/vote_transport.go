@@ -25,7 +25,7 @@ func newRaftTransport(streams raft.StreamLayer, timeout time.Duration, logger hc
 		Stream:          streams,
 		MaxPool:         pooledStreams,
 		MaxRPCsInFlight: 1,
-		Timeout:         10 * timeout,
+		Timeout:         10 * timeout, // without progress; see patientConn
 		Logger:          logger,
 	}), timeout}
 }

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/muster-cloud/muster/internal/text/lazy"
 )
 
 // The limits of the files of a project. Nodes and bytes are counted with aliases expanded.
@@ -98,6 +100,13 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 		return line, "this alias has no anchor before it; put a value that begins with * in quotes"
 	case strings.Contains(message, "max depth"):
 		return line, tooDeep()
+	case isLoneDash(lines, failure.Mark):
+		return noticedAt, `a lone dash between brackets or braces is not valid YAML; write "-" with the quotes`
+	case strings.Contains(message, "comment without preceding whitespace"):
+		return noticedAt, "this comment has no blank before it; put a space before the #"
+	case strings.Contains(message, "unknown escape character"):
+		return noticedAt, `a backslash between double quotes begins an unknown escape; write \\ for a backslash, ` +
+			"and an apostrophe without one"
 	case fence > 0:
 		return fence, "this line is Markdown, not YAML; remove it"
 	case space > 0:
@@ -109,6 +118,19 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 			"; check the indentation and the quotes of this line and the one before"
 	}
 	return line, "this is not valid YAML: " + message + "; check indentation and quotes from here on"
+}
+
+// loneDash matches a dash that is a whole element of a list in brackets, or a whole value in braces.
+var loneDash = lazy.Regexp(`^- *[,\]}]`)
+
+// isLoneDash reports whether the parser has stopped at a lone dash, as in [wget, -O, -, URL]. Its own message speaks
+// only of a character.
+func isLoneDash(lines []string, at yaml.Mark) bool {
+	if at.Line < 1 || at.Line > len(lines) {
+		return false
+	}
+	characters := []rune(lines[at.Line-1])
+	return at.Column >= 1 && at.Column <= len(characters) && loneDash().MatchString(string(characters[at.Column-1:]))
 }
 
 func tooDeep() string { return fmt.Sprintf("the file is nested more than %d levels deep", maxDepth) }

@@ -55,6 +55,20 @@ func TestLaunchInstance_RefusesUnusableFirstBootSettings(t *testing.T) {
 	}
 }
 
+// cloud-init reads more than YAML 1.2, and so a launch accepts it too.
+func TestLaunchInstance_AcceptsTheYAMLOfCloudInit(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features(), Images: []string{"debian"}})
+	for _, line := range []string{"runcmd: [[su, -, deploy]]", `runcmd: ["ls"]# for now`} {
+		input := model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "#cloud-config\n" + line}
+
+		_, _, err := server.Fleet.LaunchInstance(fixture.Ctx, input)
+
+		fixture.NoError(t, err)
+	}
+}
+
 // User data may contain passwords, so only the node of the instance can fetch it. That node gets it without the byte
 // order mark and the line ends of a Windows editor.
 func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/internal/text/sshkeys"
@@ -72,7 +72,8 @@ func checkUserData(data string) error {
 	if !strings.HasPrefix(strings.TrimSpace(data), "#cloud-config") {
 		return nil
 	}
-	return yaml.Unmarshal([]byte(data), new(yaml.Node)) // a node expands no aliases
+	// Version 3 of the library is as lenient as cloud-init's PyYAML. A node expands no aliases.
+	return yaml.Unmarshal([]byte(data), new(yaml.Node))
 }
 
 // checkBoots refuses ssh keys and user data that would have no effect. image is nil for a local image of a node.

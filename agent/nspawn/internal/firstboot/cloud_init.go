@@ -39,13 +39,20 @@ func enableCloudInit(root machine.Rootfs, userData string) error {
 	return root.Remove(disabledFile)
 }
 
-// failIfIgnored makes the boot report user data that cloud-init would skip with only a line in its log.
-func failIfIgnored(root machine.Rootfs, userData string) error {
-	if userData == "" || isRecognised(userData) {
+// failIfUnusable makes the boot report user data that cloud-init would skip with only a line in its log, or that has cost
+// root its keys.
+func failIfUnusable(root machine.Rootfs, userData string, logins cloudLogins) error {
+	var problem string
+	switch {
+	case logins.IsUnreadable:
+		problem = "a #cloud-config in this user data is not a valid YAML mapping, so root gets no ssh key: " +
+			"find the mistake with cloud-init schema --system, and launch again"
+	case userData != "" && !isRecognised(userData):
+		problem = "cloud-init ignores this user data: begin it with #!, or with #cloud-config and a YAML mapping"
+	default:
 		return nil
 	}
-	return installScript(root, "#!/bin/sh\necho 'cloud-init ignores this user data: "+
-		"begin it with #!, or with #cloud-config and a YAML mapping'\nexit 1\n")
+	return installScript(root, "#!/bin/sh\necho '"+problem+"'\nexit 1\n")
 }
 
 // allowHostname lets cloud-init set the host name if the user data has one. It also lists that name in /etc/hosts, from

@@ -20,7 +20,8 @@ const keysConfig = "/etc/cloud/cloud.cfg.d/99_muster_keys.cfg"
 // seedKeys writes the meta-data, and has cloud-init authorize keys for its default user. It writes JSON, which is YAML.
 func seedKeys(root machine.Rootfs, metaData map[string]any, keys []string, logins cloudLogins) error {
 	config := map[string]any{}
-	shieldsRoot := !logins.DisableRoot && slices.ContainsFunc(logins.Keys, sshkeys.HasOptions)
+	wouldLoseOptions := !logins.DisableRoot && slices.ContainsFunc(logins.Keys, sshkeys.HasOptions)
+	shieldsRoot := wouldLoseOptions || logins.IsUnreadable
 	if shieldsRoot {
 		config["disable_root"] = true // only for the keys that cloud-init itself gives to root
 	}

@@ -55,6 +55,7 @@ func TestApply_GivesCloudInitNoOptionsToStrip(t *testing.T) {
 		"its own key with options": {ownLimited, both, "", both + " disable_root"},
 		"the same in an archive":   {archive, both, "", both + " disable_root"},
 		"it disables root":         {"#cloud-config\ndisable_root: yes", "", plain, limited},
+		"it cannot be parsed":      {"#cloud-config\nruncmd: [ls", "", "", both + " disable_root"},
 		"it refuses the keys":      {"#cloud-config\nallow_public_ssh_keys: false", "", plain, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -32,14 +32,14 @@ func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error
 	if !hasCloudInit(root) {
 		return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, userData))
 	}
-	if err := errors.Join(failIfIgnored(root, userData), allowHostname(root, userData)); err != nil {
+	logins := readLogins(userData)
+	if err := errors.Join(failIfUnusable(root, userData, logins), allowHostname(root, userData)); err != nil {
 		return err
 	}
-	logins := readLogins(userData)
 	if err := seedCloudInit(root, spec, first, logins); err != nil {
 		return err
 	}
-	if logins.DisableRoot || !logins.AllowLaunchKeys {
+	if !logins.admitsRoot() {
 		return nil
 	}
 	return authorizeKeys(root, first.SSHKeys)

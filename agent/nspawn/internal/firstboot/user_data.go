@@ -2,16 +2,11 @@ package firstboot
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
-	"io"
-	"mime"
-	"mime/multipart"
-	"net/mail"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/text/lazy"
@@ -36,22 +31,77 @@ func HasPendingUserData(root machine.Rootfs) bool {
 
 // cloudLogins has the settings of user data that decide who may log in as root.
 type cloudLogins struct {
-	DisableRoot     bool     `yaml:"disable_root"`
-	AllowLaunchKeys bool     `yaml:"allow_public_ssh_keys"`
-	Keys            []string `yaml:"ssh_authorized_keys"`
+	DisableRoot     bool
+	AllowLaunchKeys bool
+	Keys            []string
+	// IsUnreadable is set if a plain cloud-config can't be parsed. It may disable root, so root must get no key.
+	IsUnreadable bool
 }
 
-// readLogins reads a cloud-config, or those in a MIME archive. It skips what it cannot parse, which cloud-init reports.
+// admitsRoot reports whether root gets the ssh keys of the launch.
+func (l cloudLogins) admitsRoot() bool { return l.AllowLaunchKeys && !l.DisableRoot && !l.IsUnreadable }
+
+// readLogins reads a cloud-config, or those in a MIME archive. A part in another format, such as a template, counts if
+// it happens to be YAML.
 func readLogins(userData string) cloudLogins {
 	logins := cloudLogins{AllowLaunchKeys: true}
-	var keys []string
 	for _, part := range configParts(userData) {
-		logins.Keys = nil
-		_ = yaml.Unmarshal([]byte(part), &logins)
-		keys = append(keys, logins.Keys...)
+		var config struct {
+			DisableRoot     yaml.Node `yaml:"disable_root"`
+			AllowLaunchKeys yaml.Node `yaml:"allow_public_ssh_keys"`
+			Keys            yaml.Node `yaml:"ssh_authorized_keys"`
+		}
+		if err := decodeConfig(part.text, &config); err != nil {
+			logins.IsUnreadable = logins.IsUnreadable || part.isPlainConfig()
+			continue
+		}
+		logins.DisableRoot = readSwitch(&config.DisableRoot, logins.DisableRoot)
+		logins.AllowLaunchKeys = readSwitch(&config.AllowLaunchKeys, logins.AllowLaunchKeys)
+		var keys []string
+		_ = config.Keys.Decode(&keys) // cloud-init reports a value of another type
+		logins.Keys = append(logins.Keys, keys...)
 	}
-	logins.Keys = keys
 	return logins
+}
+
+// decodeConfig reads a cloud-config as cloud-init's PyYAML does. That accepts more than YAML 1.2, such as the lone dash
+// in [su, -, deploy], so this needs version 3 of the library. Of a repeated key, the last value counts.
+func decodeConfig(text string, config any) error {
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(text), &document); err != nil || len(document.Content) == 0 {
+		return err
+	}
+	top := document.Content[0]
+	if top.Kind == yaml.MappingNode {
+		dropRepeatedKeys(top)
+	}
+	return top.Decode(config)
+}
+
+// dropRepeatedKeys leaves the last value of each key in a mapping.
+func dropRepeatedKeys(mapping *yaml.Node) {
+	var pairs []*yaml.Node
+	positions := map[string]int{}
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		key := pair[0].Value
+		if position, isRepeated := positions[key]; isRepeated {
+			copy(pairs[position:], pair)
+			continue
+		}
+		positions[key] = len(pairs)
+		pairs = append(pairs, pair...)
+	}
+	mapping.Content = pairs
+}
+
+// readSwitch returns a boolean setting as cloud-init's translate_bool does, or its earlier value if it is absent.
+func readSwitch(value *yaml.Node, earlier bool) bool {
+	if value.IsZero() {
+		return earlier
+	}
+	var word string
+	_ = value.Decode(&word) // a list or a mapping is false
+	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(strings.TrimSpace(word)))
 }
 
 // setsHostname also matches in a template, which is no YAML before cloud-init has filled it in.
@@ -61,8 +111,8 @@ var setsHostname = lazy.Regexp(`(?m)^(hostname|fqdn) *:`)
 func readHostnames(userData string) (names []string, isGiven bool) {
 	var config struct{ Hostname, FQDN string }
 	for _, part := range configParts(userData) {
-		_ = yaml.Unmarshal([]byte(part), &config)
-		isGiven = isGiven || setsHostname().MatchString(part)
+		_ = decodeConfig(part.text, &config)
+		isGiven = isGiven || setsHostname().MatchString(part.text)
 	}
 	short, _, _ := strings.Cut(cmp.Or(config.Hostname, config.FQDN), ".")
 	names = slices.Compact([]string{config.FQDN, config.Hostname, short})
@@ -85,34 +135,4 @@ func isRecognised(userData string) bool {
 		return false
 	}
 	return len(document.Content) == 0 || document.Content[0].Kind == yaml.MappingNode || document.Content[0].Tag == "!!null"
-}
-
-// configParts returns the parts of user data that may be a cloud-config.
-func configParts(userData string) []string {
-	return slices.DeleteFunc(splitParts(userData), func(part string) bool { return strings.HasPrefix(part, "#!") })
-}
-
-// splitParts returns the decoded parts of a MIME archive, or any other text as one part.
-func splitParts(userData string) (parts []string) {
-	message, err := mail.ReadMessage(strings.NewReader(userData))
-	if err != nil {
-		return []string{userData}
-	}
-	_, parameters, _ := mime.ParseMediaType(message.Header.Get("Content-Type"))
-	if parameters["boundary"] == "" {
-		return []string{userData}
-	}
-	archive := multipart.NewReader(message.Body, parameters["boundary"])
-	for {
-		part, err := archive.NextPart()
-		if err != nil {
-			return parts
-		}
-		var body io.Reader = part
-		if strings.EqualFold(part.Header.Get("Content-Transfer-Encoding"), "base64") {
-			body = base64.NewDecoder(base64.StdEncoding, part)
-		}
-		text, _ := io.ReadAll(body)
-		parts = append(parts, string(text))
-	}
 }

@@ -96,11 +96,10 @@ func dropRepeatedKeys(mapping *yaml.Node) {
 
 // readSwitch returns a boolean setting as cloud-init's translate_bool does, or its earlier value if it is absent.
 func readSwitch(value *yaml.Node, earlier bool) bool {
-	if value.IsZero() {
+	var word string
+	if value.IsZero() || value.Decode(&word) != nil { // the {{ }} of a template looks like a mapping
 		return earlier
 	}
-	var word string
-	_ = value.Decode(&word) // a list or a mapping is false
 	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(strings.TrimSpace(word)))
 }
 

@@ -41,7 +41,7 @@ func read(subject string, header nats.Header, data []byte, author *Keeper) Messa
 	m := Message{Subject: subject, Origin: header.Get(headerOrigin), TTL: header.Get(headerTTL)}
 	switch reason := Reason(header.Get(headerReason)); {
 	case reason == Expired || reason == Removed || reason == Purged:
-		m.Gone, m.Retired = reason, header.Get(headerOwnReason) == reasonRetired
+		m.Gone, m.Retired = reason, header.Get(headerDetail) == detailRetired
 		return m
 	case reason != "" && len(data) == 0:
 		// The reason is unknown, but an empty message certainly is no entry.

@@ -23,9 +23,9 @@ const (
 	headerOrigin  = "Muster-Origin"
 	rollupSubject = "sub"
 
-	// headerOwnReason refines headerReason, in which ccm's readers refuse any word that they don't know.
-	headerOwnReason = "Muster-Reason"
-	reasonRetired   = "Retired"
+	// headerDetail refines headerReason, in which ccm's readers refuse any word that they don't know.
+	headerDetail  = "Muster-Reason"
+	detailRetired = "Retired"
 )
 
 // Error codes of the server.
@@ -118,7 +118,7 @@ func (p *jetStream) Retire(ctx context.Context, subject string, after uint64) (u
 // retirementMarker returns the message that replaces a retired entry.
 func retirementMarker(subject string, ttl time.Duration) *nats.Msg {
 	msg := marker(subject, ttl)
-	msg.Header.Set(headerOwnReason, reasonRetired)
+	msg.Header.Set(headerDetail, detailRetired)
 	return msg
 }
 

@@ -18,8 +18,9 @@ const markersAtOnce = 32
 // A reader may keep the last entries of a name, in case their services have failed only in the eyes of the server. It
 // should not keep a retired entry, because the owner wants that address to get no requests.
 //
-// The entries come from an earlier [Lookup] or [Watch]. FindRetired reads the marker of each, which the stream keeps for
-// its maximum age. It only reads, as Lookup does, and returns ErrUnavailable or ErrRefused instead of a partial result.
+// The entries come from an earlier [Lookup] or [Watch]. FindRetired reads the marker of each, which the stream keeps
+// for its maximum age. It only reads, as Lookup does, and returns ErrUnavailable or ErrRefused instead of a partial
+// result.
 func FindRetired(ctx context.Context, stream *Stream, entries []*model.Entry) ([]*model.Entry, error) {
 	isRetired := make([]bool, len(entries))
 	group, ctx := errgroup.WithContext(ctx)
@@ -67,8 +68,8 @@ func (k *Keeper) Retire(subjects ...string) {
 	k.poke()
 }
 
-// lacksRetirement reports whether the last message on a subject is a marker that a retirement has to replace. The marker
-// of another cluster stays, because it is about that cluster's entry.
+// lacksRetirement reports whether the last message on a subject is a marker that a retirement has to replace. The
+// marker of another cluster stays, because it is about that cluster's entry.
 func (k *Keeper) lacksRetirement(last *Message) bool {
 	isOfOtherCluster := last.Origin != "" && last.Origin != k.opts.Origin
 	return last.Gone != "" && !last.Retired && !isOfOtherCluster

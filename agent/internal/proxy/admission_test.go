@@ -46,7 +46,8 @@ func (s *site) holdRequest(send func() string) <-chan string {
 	return answer
 }
 
-// A request that was admitted by an open route waits for a replica. It gets what the route gives when the replica comes.
+// A request that was admitted by an open route waits for a replica. When the replica comes, the request gets what the
+// route gives then.
 func TestHeldRequest_GetsThePresentRoute(t *testing.T) {
 	refuse := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
 	for _, test := range []struct {
@@ -56,9 +57,12 @@ func TestHeldRequest_GetsThePresentRoute(t *testing.T) {
 	}{
 		{name: "a password", routes: []routing.Route{routeWithPassword("secret")}, want: "401"},
 		{
-			name:   "a password on its path",
-			routes: []routing.Route{{Path: "/a", App: "app-1", Users: routeWithPassword("secret").Users}, {App: "app-1"}},
-			want:   "401",
+			name: "a password on its path",
+			routes: []routing.Route{
+				{Path: "/a", App: "app-1", Users: routeWithPassword("secret").Users},
+				{App: "app-1"},
+			},
+			want: "401",
 		},
 		{name: "a network", routes: []routing.Route{{App: "app-1", AllowFrom: network("192.0.2.0/24")}}, want: "403"},
 		{
@@ -67,7 +71,11 @@ func TestHeldRequest_GetsThePresentRoute(t *testing.T) {
 			want:   "401",
 		},
 		{name: "no route for its path", routes: []routing.Route{{Path: "/other", App: "app-1"}}, want: "404"},
-		{name: "a redirect", routes: []routing.Route{{RedirectTo: "https://b.example"}}, want: "to https://b.example/a/b"},
+		{
+			name:   "a redirect",
+			routes: []routing.Route{{RedirectTo: "https://b.example"}},
+			want:   "to https://b.example/a/b",
+		},
 		{
 			name:   "no restriction, and a stripped path",
 			routes: []routing.Route{{Path: "/a", App: "app-1", StripPath: true}},

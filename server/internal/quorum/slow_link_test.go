@@ -116,7 +116,7 @@ func TestPatientConn_SeesTheBufferOfTheKernelDrain(t *testing.T) {
 	conn.checkProgress()
 
 	if conn.seen.transferred != before.transferred || !conn.deadline.After(first) {
-		t.Errorf("traffic went from %+v to %+v, and the deadline has moved by %s; want a later deadline without a write",
+		t.Errorf("traffic went from %+v to %+v, and the deadline moved by %s; want a later one without a write",
 			before, conn.seen, conn.deadline.Sub(first))
 	}
 }

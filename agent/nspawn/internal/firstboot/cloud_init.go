@@ -39,8 +39,8 @@ func enableCloudInit(root machine.Rootfs, userData string) error {
 	return root.Remove(disabledFile)
 }
 
-// failIfUnusable makes the boot report user data that cloud-init would skip with only a line in its log, or that has cost
-// root its keys.
+// failIfUnusable makes the boot report user data that cloud-init would skip with only a line in its log, or that has
+// cost root its keys.
 func failIfUnusable(root machine.Rootfs, userData string, logins cloudLogins) error {
 	var problem string
 	switch {

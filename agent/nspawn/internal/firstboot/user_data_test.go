@@ -129,7 +129,8 @@ func TestApply_ReadsDisableRootAsCloudInitDoes(t *testing.T) {
 				t.Errorf("root has the key = %t, want %t", hasKey, test.wantKey)
 			}
 			script := read(root, "/var/lib/muster-user-data/pending")
-			if (script != "") != test.wantReport || strings.Contains(script, "root gets no ssh key") != test.wantReport {
+			isReported := strings.Contains(script, "root gets no ssh key")
+			if (script != "") != test.wantReport || isReported != test.wantReport {
 				t.Errorf("the boot runs %q, want a report = %t", script, test.wantReport)
 			}
 		})

@@ -24,8 +24,16 @@ var _ graphql.Client = caller{}
 
 // MakeRequest implements graphql.Client.
 func (c caller) MakeRequest(ctx context.Context, request *graphql.Request, response *graphql.Response) error {
+	if isMutation(request) {
+		return c.mutate(ctx, request, response.Data)
+	}
+	return c.send(ctx, request, response.Data)
+}
+
+// send makes all attempts of a request.
+func (c caller) send(ctx context.Context, request *graphql.Request, answer any) error {
 	if !c.repeats {
-		return c.attempt(ctx, request, response.Data)
+		return c.attempt(ctx, request, answer)
 	}
 	options := &c.client.options
 	if options.Within > 0 {
@@ -36,7 +44,7 @@ func (c caller) MakeRequest(ctx context.Context, request *graphql.Request, respo
 	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
 	var last error
 	for try := uint(1); ; try++ {
-		err := c.attempt(ctx, request, response.Data)
+		err := c.attempt(ctx, request, answer)
 		if err == nil {
 			return nil
 		}

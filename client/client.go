@@ -47,6 +47,9 @@ type Options struct {
 	// OnReplaced stores the value of Replaced for the program's next start. After an error it is called again with the
 	// next answer. It must not call the client. Default: none.
 	OnReplaced func(groups []string) error
+	// Consent is asked when the server refuses a mutation for risks. Default: the call returns that refusal; see
+	// WithAcknowledge.
+	Consent Consent
 }
 
 // TrustFunc returns the trusted authorities. It is called for each new connection, so that it can return a new
@@ -180,6 +183,9 @@ type doer struct{ c *Client }
 func (d doer) Do(req *http.Request) (*http.Response, error) {
 	maps.Copy(req.Header, d.c.header())
 	req.Header.Set("Accept", "application/json")
+	if err := addExtensions(req); err != nil {
+		return nil, err
+	}
 	api, err := d.c.locate(req.Context())
 	if err != nil {
 		return nil, err

@@ -84,6 +84,23 @@ func follow(ctx context.Context, c *client.Client, file string, handle func(clie
 	})
 }
 
+// removeNode removes a node. If the server refuses that for risks, a person decides.
+func removeNode(ctx context.Context, c *client.Client, id string, agrees func(model.Warning) bool) error {
+	_, err := c.RemoveNode(ctx, id)
+	risks := model.RisksOf(err)
+	if len(risks) == 0 {
+		return err
+	}
+	for _, risk := range risks {
+		if !agrees(risk) {
+			return err
+		}
+		ctx = client.WithAcknowledge(ctx, risk.Risk)
+	}
+	_, err = c.RemoveNode(ctx, id)
+	return err
+}
+
 func TestExamples(t *testing.T) {
 	setEnvironment(t, map[string]string{"MUSTER_SERVER": cluster(t)})
 	c, err := connect()
@@ -120,6 +137,28 @@ func TestExamples(t *testing.T) {
 	})
 	if !errors.Is(err, stop) {
 		t.Error(err)
+	}
+}
+
+func TestExamples_RemoveANodeThatIsInUse(t *testing.T) {
+	setEnvironment(t, map[string]string{"MUSTER_SERVER": cluster(t)})
+	c, err := connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	instance, err := launch(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := string(instance.Node.ID)
+
+	err = removeNode(t.Context(), c, node, func(model.Warning) bool { return false })
+	if risks := model.RisksOf(err); len(risks) != 1 || risks[0].Code != model.WarnNodeInUse {
+		t.Fatalf("without consent: error = %v, want the risk NODE_IN_USE", err)
+	}
+	if err := removeNode(t.Context(), c, node, func(model.Warning) bool { return true }); err != nil {
+		t.Errorf("with consent: error = %v, want none", err)
 	}
 }
 

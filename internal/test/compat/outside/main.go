@@ -42,6 +42,7 @@ func launch(ctx context.Context, c *client.Client) error {
 	})
 	for _, risk := range model.RisksOf(err) {
 		fmt.Println(risk.Risk, risk.Message, risk.Avoid)
+		ctx = client.WithAcknowledge(ctx, risk.Risk)
 	}
 	if model.CodeOf(err) == model.NoCapacity {
 		return err

@@ -110,6 +110,7 @@ func newRootCommand(cli *kit.CLI) *cobra.Command {
 	root.SetOut(cli.Std.Out)
 	root.SetErr(cli.Std.Err)
 	kit.DeclareSettings(root.PersistentFlags(), cli.DeclareSharedFlags)
+	cli.Consent.Declare(root.PersistentFlags())
 	root.SetFlagErrorFunc(kit.ExplainFlagError)
 	root.SetUsageFunc(func(c *cobra.Command) error { return help.PrintUsage(cli, c) })
 	help.Shorten(cli, root)

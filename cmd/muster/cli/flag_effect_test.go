@@ -40,7 +40,11 @@ func TestFlags_HaveAnEffect(t *testing.T) {
 			continue
 		}
 		listed, code := flagsInHelp(t, c), source.command(c, runs[c.CommandPath()])
+		wantAnswerableRisks(t, c, listed, code)
 		for _, name := range listed {
+			if name == "acknowledge" {
+				continue
+			}
 			count++
 			inherited := c.LocalFlags().Lookup(name) == nil
 			switch variable := code.variable(name, inherited); {
@@ -53,7 +57,7 @@ func TestFlags_HaveAnEffect(t *testing.T) {
 			}
 		}
 		c.InheritedFlags().VisitAll(func(f *pflag.Flag) {
-			if !slices.Contains(listed, f.Name) && code.uses(code.variable(f.Name, true)) {
+			if f.Name != "acknowledge" && !slices.Contains(listed, f.Name) && code.uses(code.variable(f.Name, true)) {
 				t.Errorf("%s uses --%s, but its help omits it; see kit.Ignores", c.CommandPath(), f.Name)
 			}
 		})

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
@@ -41,7 +40,7 @@ func useProjectOfDirectory(cli *kit.CLI, root *cobra.Command) {
 		case takesProject:
 			projectdir.SuggestProject(cli, c)
 		case name.LookUp != nil:
-			name.Infers, name.ReadLine = infers, access.ReadLine
+			name.Infers, name.ReadLine = infers, kit.ReadLine
 			name.Attach(cli, c)
 		}
 	}

@@ -2,8 +2,6 @@ package access
 
 import (
 	"context"
-	"os"
-	"strings"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -24,19 +22,8 @@ func RequireYes(ctx context.Context, cli *kit.CLI, yes bool, question string) er
 
 // Require asks a question on the terminal, and returns refusal unless the user agrees.
 func Require(ctx context.Context, cli *kit.CLI, question string, refusal error) error {
-	if agreed, err := Confirm(ctx, cli, question); err != nil || agreed {
+	if agreed, err := cli.Confirm(ctx, question); err != nil || agreed {
 		return err
 	}
 	return refusal
-}
-
-// Confirm asks a question on the terminal. Without a terminal, it asks nothing and returns false.
-func Confirm(ctx context.Context, cli *kit.CLI, question string) (bool, error) {
-	terminal, ok := cli.Std.In.(*os.File)
-	if !ok || !output.IsTerminal(terminal) {
-		return false, nil
-	}
-	answer, err := ReadLine(ctx, terminal, cli.Std.Err, question+" [y/N] ")
-	answer = strings.ToLower(strings.TrimSpace(answer))
-	return answer == "y" || answer == "yes", err
 }

@@ -262,7 +262,7 @@ func pinOf(
 		"This machine has not connected to %s before. The pin of its certificate authority is\n\n    %s\n\nCompare it "+
 			"with the output of muster ca show on the server.\n",
 		server, pin)
-	isSame, err := Confirm(ctx, cli, "Is it the same?")
+	isSame, err := cli.Confirm(ctx, "Is it the same?")
 	if err != nil {
 		return auth.Pin{}, err
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
@@ -34,14 +33,13 @@ func Command(cli *kit.CLI) *cobra.Command {
 
 func appStopCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags
-	var consent access.Consent
 	c := &cobra.Command{
 		Use:   "stop APP",
 		Short: "Remove all replicas with their files; settings, releases and volumes stay",
 		Args:  kit.ExactArgs(1, kit.AppArgument),
 		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			var o *client.App
-			err := consent.SendInterrupting(c.Context(), cli, func(interrupts bool) (err error) {
+			err := cli.Consent.SendInterrupting(c.Context(), func(interrupts bool) (err error) {
 				in := model.StopAppInput{ID: model.AppID(args[0]), InterruptMigration: interrupts}
 				o, err = api.StopAppWith(c.Context(), in)
 				return err
@@ -55,7 +53,7 @@ func appStopCommand(cli *kit.CLI) *cobra.Command {
 		}),
 	}
 	declareAppWait(c.Flags(), &w)
-	consent.DeclareInterruption(c.Flags())
+	cli.Consent.DeclareInterruption(c.Flags())
 	return c
 }
 
@@ -90,7 +88,6 @@ func notifyOfLostFiles(cli *kit.CLI, verb string) {
 
 func appScaleCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags
-	var consent access.Consent
 	c := &cobra.Command{
 		Use: "scale APP REPLICAS", Short: "Set the number of replicas",
 		Long:    "Set the number of replicas. Those with the highest numbers are drained and removed first.",
@@ -105,12 +102,8 @@ func appScaleCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var d *client.Deployment
-			err = consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
-				d, err = api.ScaleAppWithWarnings(c.Context(),
-					model.ScaleAppInput{ID: model.AppID(args[0]), Replicas: replicas, Acknowledge: acknowledge})
-				return err
-			})
+			in := model.ScaleAppInput{ID: model.AppID(args[0]), Replicas: replicas}
+			d, err := api.ScaleAppWithWarnings(c.Context(), in)
 			if err != nil {
 				return err
 			}
@@ -126,7 +119,6 @@ func appScaleCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	declareAppWait(c.Flags(), &w)
-	consent.Declare(c.Flags())
 	return c
 }
 
@@ -136,7 +128,6 @@ the app returns to the release before the current one. The number of replicas st
 
 func appRollbackCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags
-	var consent access.Consent
 	c := &cobra.Command{
 		Use: "rollback APP [RELEASE]", Short: "Return to an earlier release", Long: appRollbackLong,
 		Example: "  muster app rollback web --wait\n  muster app rollback web 7",
@@ -155,12 +146,7 @@ func appRollbackCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var d *client.Deployment
-			err = consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
-				in.Acknowledge = acknowledge
-				d, err = api.RollbackApp(c.Context(), in)
-				return err
-			})
+			d, err := api.RollbackApp(c.Context(), in)
 			if err != nil {
 				return err
 			}
@@ -168,7 +154,6 @@ func appRollbackCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	declareAppWait(c.Flags(), &w)
-	consent.Declare(c.Flags())
 	return c
 }
 

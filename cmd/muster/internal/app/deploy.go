@@ -93,7 +93,7 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	if err := completeApp(ctx, cli, api, d, &in); err != nil {
 		return err
 	}
-	in.Acknowledge = d.consent.Acknowledge()
+	in.Acknowledge = cli.Consent.Acknowledged() // the plan omits these warnings
 	imageName := ""
 	if in.Image != nil {
 		imageName = *in.Image
@@ -112,12 +112,7 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	if err := mounts.Upload(ctx, cli, api); err != nil {
 		return err
 	}
-	var deployed *client.Deployment
-	err = d.consent.Send(ctx, cli, func(acknowledge []string) (err error) {
-		in.Acknowledge = acknowledge
-		deployed, err = api.DeployApp(ctx, in)
-		return err
-	})
+	deployed, err := api.DeployApp(ctx, in)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/host"
@@ -31,7 +30,6 @@ type appFlags struct {
 	hosts, removeHosts           []string
 	removeEnv, reset             []string
 	temporary                    []string
-	consent                      access.Consent
 	size                         sizeFlags
 	alerts                       appAlertFlags
 	backup                       appBackupFlags
@@ -87,7 +85,6 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	f.StringArrayVar(&d.temporary, "temporary-volume", nil,
 		"`PATH` of an image's VOLUME whose files may be deleted with each replica, or none; may be repeated; "+
 			"default for a new app: /tmp")
-	d.consent.Declare(f)
 	f.StringArrayVar(&d.hosts, "host", nil,
 		"serve HTTPS for `NAME[/PATH][,KEY=VALUE,…]`; adds or changes this domain; may be repeated")
 	f.StringSliceVar(&d.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")

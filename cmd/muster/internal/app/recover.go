@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
@@ -32,7 +31,6 @@ const recoverPatience = 30 * time.Minute
 
 func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RecoverAppInput
-	var consent access.Consent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -40,7 +38,7 @@ func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 		Args: kit.ExactArgs(1, kit.AppArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			in.ID, in.NodeID = model.AppID(args[0]), flagvalue.NilIfEmpty(node)
-			return recoverApp(c.Context(), cli, in, consent, detach)
+			return recoverApp(c.Context(), cli, in, detach)
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "",
@@ -48,19 +46,17 @@ func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.Empty, "empty", false, "start with empty volumes, without the data")
 	volume.DeclareDetachFlag(c, &detach)
-	consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
 
-func recoverApp(
-	ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, consent access.Consent, detach bool,
-) error {
+func recoverApp(ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, detach bool) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
 	}
 	var recovery *client.Recovery
-	err = consent.SendRecovery(ctx, cli, func(evenIfServing bool) (err error) {
+	err = cli.Consent.SendRecovery(ctx, func(evenIfServing bool) (err error) {
 		in.EvenIfServing = evenIfServing
 		recovery, err = api.RecoverApp(ctx, in)
 		return err

@@ -4,25 +4,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
 
 func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags
-	var consent access.Consent
 	c := &cobra.Command{
 		Use:   "remove APP",
 		Short: "Remove an app with its releases; volumes stay",
 		Args:  kit.ExactArgs(1, kit.AppArgument),
 		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
-			id := model.AppID(args[0])
-			var app *client.App
-			err := consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
-				app, err = api.RemoveApp(c.Context(), id, acknowledge...)
-				return err
-			})
+			app, err := api.RemoveApp(c.Context(), model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -30,7 +23,6 @@ func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 		}),
 	}
 	declareAppWait(c.Flags(), &w)
-	consent.Declare(c.Flags())
 	c.Flags().BoolP("yes", "y", false, "has no effect: a risk needs --acknowledge")
 	c.Flags().Lookup("yes").Hidden = true
 	return c

@@ -192,7 +192,7 @@ func (r *recovery) findServer() (local.Server, bool) {
 func (r *recovery) connect(ctx context.Context) (*client.Client, error) {
 	for {
 		if s, runs := r.findServer(); runs {
-			return connectLocally(s)
+			return r.connectLocally(s)
 		}
 		if !delay.Sleep(ctx, statusPoll) {
 			return nil, ctx.Err()
@@ -200,7 +200,7 @@ func (r *recovery) connect(ctx context.Context) (*client.Client, error) {
 	}
 }
 
-func connectLocally(s local.Server) (*client.Client, error) {
+func (r *recovery) connectLocally(s local.Server) (*client.Client, error) {
 	t := &kit.Endpoint{URL: s.URL()}
 	if err := t.UseAdminKey(s.KeyFile); err != nil {
 		return nil, err
@@ -210,7 +210,9 @@ func connectLocally(s local.Server) (*client.Client, error) {
 			return nil, err
 		}
 	}
-	return client.New(t.ClientOptions(time.Minute))
+	o := t.ClientOptions(time.Minute)
+	o.Consent = r.cli.Consent
+	return client.New(o)
 }
 
 // ownInterface matches the names of the bridges and tunnels of agents.

@@ -139,7 +139,7 @@ func readPassword(in io.Reader, whole bool) (string, error) {
 func prompt(ctx context.Context, cli *kit.CLI, question string, echo bool) (string, error) {
 	read := access.ReadHidden
 	if echo {
-		read = access.ReadLine
+		read = kit.ReadLine
 	}
 	line, err := read(ctx, cli.Std.In.(*os.File), cli.Std.Err, question)
 	if ctx.Err() != nil {

@@ -9,23 +9,20 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/host"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
 )
 
-// domainFlags are the values of --host, and the consent to their risks.
+// domainFlags are the values of --host.
 type domainFlags struct {
-	values  []string
-	consent access.Consent
+	values []string
 }
 
 func (d *domainFlags) declare(f *pflag.FlagSet) {
 	f.StringArrayVar(&d.values, "host", nil,
 		"serve HTTPS for `NAME[/PATH],port=PORT[,KEY=VALUE,…]`, with the keys of muster deploy; may be repeated")
-	d.consent.Declare(f)
 }
 
 func (d *domainFlags) applyTo(hosts *[]model.HostInput) (err error) {

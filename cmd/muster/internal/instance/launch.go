@@ -86,11 +86,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			}
 			var warnings []model.Warning
 			launch := func() (instance *client.Instance, err error) {
-				err = l.domains.consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
-					input.Acknowledge = acknowledge
-					instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
-					return err
-				})
+				instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
 				return instance, err
 			}
 			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, launch)
@@ -147,6 +143,7 @@ func (l *launchFlags) input(
 		if in, l.origin.File, err = spec.ReadLaunchFile(cli.Std.In, l.file); err != nil {
 			return in, err
 		}
+		in.Acknowledge = nil // only --acknowledge and the terminal accept risks
 	}
 	if f.Changed("user-namespace") {
 		in.UserNamespace = &l.userNamespace

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
@@ -148,10 +147,9 @@ If the lost node returns later, muster stops the old instance there, and renames
 keeps its volumes.`
 
 type recoverFlags struct {
-	input   model.RecoverInstanceInput
-	consent access.Consent
-	node    string
-	detach  bool
+	input  model.RecoverInstanceInput
+	node   string
+	detach bool
 }
 
 func recoverCommand(cli *kit.CLI) *cobra.Command {
@@ -171,7 +169,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVar(&r.input.AllowEmpty, "allow-empty",
 		false, "let volumes without a backup start empty, except the root volume")
 	volume.DeclareDetachFlag(c, &r.detach)
-	r.consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
 
@@ -181,7 +179,7 @@ func (r *recoverFlags) run(ctx context.Context, cli *kit.CLI) error {
 		return err
 	}
 	var recovery *client.InstanceRecovery
-	err = r.consent.SendRecovery(ctx, cli, func(evenIfServing bool) (err error) {
+	err = cli.Consent.SendRecovery(ctx, func(evenIfServing bool) (err error) {
 		r.input.EvenIfServing = evenIfServing
 		recovery, err = api.RecoverInstance(ctx, r.input)
 		return err

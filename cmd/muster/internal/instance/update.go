@@ -122,12 +122,7 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 				}
 			}
 			warnOfUnknownDomains(c.Context(), cli, api, in)
-			var i *client.Instance
-			err = u.domains.consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
-				in.Acknowledge = acknowledge
-				i, err = api.UpdateInstance(c.Context(), in)
-				return err
-			})
+			i, err := api.UpdateInstance(c.Context(), in)
 			if err != nil {
 				return (&spec.InputOrigin{Flags: c.Flags()}).ExplainError(err)
 			}

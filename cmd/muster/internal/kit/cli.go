@@ -30,6 +30,7 @@ type CLI struct {
 	Format      output.Format
 	Timeout     time.Duration
 	noColor     bool
+	Consent     *Consent // shared by all copies of the CLI
 
 	ServerGiven, contextGiven bool                           // by a flag, not by a variable
 	keyFileGiven              bool                           // likewise
@@ -38,7 +39,11 @@ type CLI struct {
 }
 
 // New returns a CLI whose flags are not parsed yet.
-func New(std Std) *CLI { return &CLI{Std: std, Format: output.AsTable} }
+func New(std Std) *CLI {
+	cli := &CLI{Std: std, Format: output.AsTable}
+	cli.Consent = &Consent{cli: cli}
+	return cli
+}
 
 // DescribeCluster names the server to which Connect has connected, for a person.
 func (cli *CLI) DescribeCluster() string {
@@ -60,7 +65,8 @@ func (cli *CLI) WithAPI(run func(*cobra.Command, *client.Client, []string) error
 	}
 }
 
-// Connect returns a client of the selected server. Each call ends within --timeout.
+// Connect returns a client of the selected server. Each call ends within --timeout. The client passes the risks
+// of each mutation to Consent.
 func (cli *CLI) Connect() (*client.Client, error) {
 	if cli.Timeout <= 0 {
 		return nil, exit.UsageError("--timeout %s has to be above 0s; use for example 30s", cli.Timeout)

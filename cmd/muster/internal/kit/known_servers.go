@@ -54,6 +54,7 @@ func RememberReplaced(o *client.Options, dir string) {
 // clientOptions returns the options for an endpoint, with the servers that it named before.
 func (cli *CLI) clientOptions(t *Endpoint) client.Options {
 	o := t.ClientOptions(cli.Timeout)
+	o.Consent = cli.Consent
 	cluster := auth.Trust{Roots: t.Roots}.ClusterUID()
 	config, err := cli.configPath()
 	if err != nil {

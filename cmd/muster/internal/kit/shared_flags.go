@@ -51,10 +51,18 @@ func usesShared(c *cobra.Command, flag string) bool {
 	if c.Name() == "help" { // added by cobra
 		return false
 	}
+	if flag == "acknowledge" && onlyReads(c) {
+		return false
+	}
 	if only, ok := c.Annotations[usesOnlyKey]; ok {
 		return slices.Contains(strings.Fields(only), flag)
 	}
 	return !slices.Contains(strings.Fields(c.Annotations[ignoresKey]), flag)
+}
+
+// onlyReads reports whether the name of a command says that it sends no mutation.
+func onlyReads(c *cobra.Command) bool {
+	return slices.Contains([]string{"list", "ls", "ps", "show", "history", "logs", "top", "watch", "why"}, c.Name())
 }
 
 // DeclareSharedFlags declares the flags that every command accepts.

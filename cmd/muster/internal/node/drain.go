@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -166,22 +165,18 @@ const removePatience = 30 * time.Minute
 
 func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 	var force bool
-	var consent access.Consent
 	c := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a node from the cluster; its instances become LOST", Long: nodeRemoveLong,
 		Args:        kit.ExactArgs(1, "a node's id or uid"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			remove := func(api *client.Client, ctx context.Context) (n *client.Node, err error) {
+			remove := func(api *client.Client, ctx context.Context) (*client.Node, error) {
 				send := api.RetireNode
 				if force {
 					send = api.RemoveNode
-					consent.Accept(model.WarnNodeInUse)
+					cli.Consent.Accept(model.WarnNodeInUse)
 				}
-				err = consent.Send(ctx, cli, func(acknowledge []string) error {
-					n, err = send(ctx, args[0], acknowledge...)
-					return err
-				})
+				n, err := send(ctx, args[0])
 				if err != nil || force {
 					return n, err
 				}
@@ -192,7 +187,6 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().BoolVar(&force, "force", false,
 		"remove the node at once, without moving replicas first, and accept the loss of its volumes and instances")
-	consent.Declare(c.Flags())
 	return c
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -151,8 +150,7 @@ func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func nodeForgetCommand(cli *kit.CLI) *cobra.Command {
-	var consent access.Consent
-	c := &cobra.Command{
+	return &cobra.Command{
 		Use:   "forget NODE",
 		Short: "Delete a removed or lost node, with its keys and instances",
 		Args:  kit.ExactArgs(1, "a node's uid, or its id"),
@@ -166,18 +164,12 @@ A node that is only silent may still run its instances. If it has any, or has vo
 server refuses until you accept the risk NODE_IN_USE.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			forget := func(api *client.Client, ctx context.Context) (n *client.Node, err error) {
-				err = consent.Send(ctx, cli, func(acknowledge []string) error {
-					n, err = api.ForgetNode(ctx, args[0], acknowledge...)
-					return err
-				})
-				return n, err
+			forget := func(api *client.Client, ctx context.Context) (*client.Node, error) {
+				return api.ForgetNode(ctx, args[0])
 			}
 			return kit.PrintQuery(c.Context(), cli, forget, printNodeEnd)
 		},
 	}
-	consent.Declare(c.Flags())
-	return c
 }
 
 // printNodeEnd prints a node that is in no list any more. n is nil if only keys were left of the node.

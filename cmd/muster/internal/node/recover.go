@@ -31,7 +31,6 @@ muster why lists them.`
 
 type recoverFlags struct {
 	input             model.RecoverNodeInput
-	consent           access.Consent
 	plan, yes, detach bool
 }
 
@@ -53,7 +52,7 @@ func nodeRecoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for a confirmation")
 	c.Flags().BoolVar(&f.detach, "detach", false, "return as soon as the recovery has begun")
 	c.Flags().BoolVar(&f.input.AllowEmpty, "allow-empty", false, "let volumes without any backup start empty")
-	f.consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
 
@@ -76,7 +75,7 @@ func recoverNode(ctx context.Context, cli *kit.CLI, f recoverFlags) error {
 		return err
 	}
 	var recovery *model.NodeRecovery
-	err = f.consent.SendRecovery(ctx, cli, func(evenIfServing bool) (err error) {
+	err = cli.Consent.SendRecovery(ctx, func(evenIfServing bool) (err error) {
 		f.input.EvenIfServing = evenIfServing
 		recovery, err = api.RecoverNode(ctx, f.input)
 		return err

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/app"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
@@ -82,7 +81,6 @@ func printJobs(ctx context.Context, w io.Writer, api *client.Client, jobs []mode
 
 func recoverCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RecoverProjectInput
-	var consent access.Consent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -94,7 +92,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			in.Name = args[0]
 			in.NodeID = flagvalue.NilIfEmpty(node)
-			return recoverProject(c.Context(), cli, in, consent, detach)
+			return recoverProject(c.Context(), cli, in, detach)
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "",
@@ -102,19 +100,17 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.AllowEmpty, "allow-empty", false, "let volumes that have no backup start empty")
 	volume.DeclareDetachFlag(c, &detach)
-	consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
 
-func recoverProject(
-	ctx context.Context, cli *kit.CLI, in model.RecoverProjectInput, consent access.Consent, detach bool,
-) error {
+func recoverProject(ctx context.Context, cli *kit.CLI, in model.RecoverProjectInput, detach bool) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
 	}
 	var recovery *client.ProjectRecovery
-	err = consent.SendRecovery(ctx, cli, func(evenIfServing bool) (err error) {
+	err = cli.Consent.SendRecovery(ctx, func(evenIfServing bool) (err error) {
 		in.EvenIfServing = evenIfServing
 		recovery, err = api.RecoverProject(ctx, in)
 		return err

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -34,7 +33,6 @@ const operationsExamples = `  muster operations
 // OperationsCommand returns `muster operations`.
 func OperationsCommand(cli *kit.CLI) *cobra.Command {
 	var waits, cancels bool
-	var consent access.Consent
 	c := &cobra.Command{
 		Use:     "operations [OPERATION|PROJECT]",
 		Short:   "List the work that is in progress, wait for it, or cancel it",
@@ -52,14 +50,13 @@ func OperationsCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			l := operationList{cli: cli, api: api, selector: selector, consent: &consent}
+			l := operationList{cli: cli, api: api, selector: selector}
 			return l.run(c.Context(), cancels, waits)
 		},
 	}
 	cli.SetCompletion("OPERATION", completeOperations)
 	c.Flags().BoolVar(&waits, "wait", false, "wait until the operations have finished")
 	c.Flags().BoolVar(&cancels, "cancel", false, "cancel the operation")
-	consent.Declare(c.Flags())
 	return c
 }
 
@@ -88,16 +85,11 @@ type operationList struct {
 	cli      *kit.CLI
 	api      *client.Client
 	selector string
-	consent  *access.Consent
 }
 
 func (l operationList) run(ctx context.Context, cancels, waits bool) error {
 	if cancels {
-		var o *model.Operation
-		err := l.consent.Send(ctx, l.cli, func(acknowledge []string) (err error) {
-			o, err = l.api.CancelOperation(ctx, l.selector, acknowledge...)
-			return err
-		})
+		o, err := l.api.CancelOperation(ctx, l.selector)
 		if err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -33,8 +32,6 @@ type rollback struct {
 	input    model.RollbackProjectInput
 	planOnly bool
 	wait     kit.WaitFlags
-
-	consent access.Consent
 
 	withData, yes bool
 	decisions     model.UndoInput
@@ -69,7 +66,7 @@ func rollbackCommand(cli *kit.CLI) *cobra.Command {
 	f := c.Flags()
 	f.Var(destination{&r.input.Version, &r.decisions.Point}, "to",
 		"return to this `VERSION` instead; with --with-data also to the backup with this id")
-	r.consent.Declare(f, model.WarnMigrationInterrupted)
+	cli.Consent.DeclareInterruption(f)
 	f.BoolVar(&r.input.RunOneShots, "run-one-shots", false, "run one-shots again if they or their dependents change")
 	f.BoolVar(&r.withData, "with-data", false, "also restore the volumes from the backup before the update")
 	f.StringArrayVar(&r.decisions.Restore, "restore-volume", nil,
@@ -114,20 +111,17 @@ func (r *rollback) send(ctx context.Context, api *client.Client) (plan *model.Pr
 			return nil, err
 		}
 	}
-	err = r.consent.SendInterrupting(ctx, r.CLI, func(interrupts bool) error {
+	err = r.Consent.SendInterrupting(ctx, func(interrupts bool) error {
 		r.input.InterruptMigration = interrupts
-		return r.consent.Send(ctx, r.CLI, func(acknowledge []string) error {
-			r.input.Acknowledge = acknowledge
-			plan, err = api.RollbackProject(ctx, r.input)
-			return err
-		})
+		plan, err = api.RollbackProject(ctx, r.input)
+		return err
 	})
 	return plan, err
 }
 
 // printWarnings leaves the risks to the consent, which shows them when it asks.
 func (r *rollback) printWarnings(plan *model.ProjectPlan) {
-	volume.PrintWarnings(r.CLI, r.consent.WithoutQuestions(warningsOf(plan), r.planOnly))
+	volume.PrintWarnings(r.CLI, r.Consent.WithoutQuestions(warningsOf(plan), r.planOnly))
 }
 
 // warningsOf returns the warnings of a project, and of its apps that change.

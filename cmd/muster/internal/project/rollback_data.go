@@ -64,7 +64,7 @@ func (r *rollback) offerNewerPoint(
 		question := fmt.Sprintf("This returns to the data of %s; %s.\nUse the newest backup instead, of %s?",
 			output.FormatTime(plan.Undo.DataAt), output.OneLine(plan.Warnings[k].Message),
 			output.FormatOptionalTime(point.DataAt))
-		if agreed, err := access.Confirm(ctx, r.CLI, question); !agreed || err != nil {
+		if agreed, err := r.Confirm(ctx, question); !agreed || err != nil {
 			return plan, err
 		}
 		r.decisions.Point = point.ID

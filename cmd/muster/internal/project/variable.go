@@ -76,12 +76,10 @@ func envSetCommand(cli *kit.CLI) *cobra.Command {
 // applyFlags decide whether a change of variables is deployed at once.
 type applyFlags struct {
 	isWanted bool
-	consent  access.Consent
 }
 
 func (a *applyFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&a.isWanted, "apply", false, "deploy the variables now, with the live files")
-	a.consent.Declare(f)
 }
 
 func readEnvFile(cli *kit.CLI, name string) (_ string, err error) {
@@ -154,7 +152,7 @@ func envUnsetCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.SetProjectVariablesInput{Project: args[0], Remove: args[1:]}
 			for _, name := range in.Remove {
-				apply.consent.Accept(model.WarnVariableUnset + ":" + name)
+				cli.Consent.Accept(model.WarnVariableUnset + ":" + name)
 			}
 			return changeVariables(c.Context(), cli, in, "removed", &apply)
 		},
@@ -181,7 +179,7 @@ func changeVariables(
 		if len(out.Changed) > 0 {
 			cli.Notify("%s %s", verb, output.JoinWords(out.Changed, "and"))
 		}
-		return applyVariables(ctx, cli, api, in.Project, &apply.consent)
+		return applyVariables(ctx, cli, api, in.Project)
 	}
 	return cli.PrintResult(out, func(w io.Writer) {
 		if len(out.Changed) == 0 {
@@ -193,13 +191,8 @@ func changeVariables(
 	})
 }
 
-func applyVariables(ctx context.Context, cli *kit.CLI, api *client.Client, project string, consent *access.Consent) error {
-	var plan *model.ProjectPlan
-	err := consent.Send(ctx, cli, func(acknowledge []string) (err error) {
-		in := model.ApplyProjectVariablesInput{Project: project, Acknowledge: acknowledge}
-		plan, err = api.ApplyProjectVariables(ctx, in)
-		return err
-	})
+func applyVariables(ctx context.Context, cli *kit.CLI, api *client.Client, project string) error {
+	plan, err := api.ApplyProjectVariables(ctx, model.ApplyProjectVariablesInput{Project: project})
 	if err != nil {
 		return err
 	}
@@ -216,7 +209,7 @@ func applyVariables(ctx context.Context, cli *kit.CLI, api *client.Client, proje
 		}
 		_, _ = fmt.Fprintf(w, "%s, version %d: %s to replace\n", project, plan.Version, output.JoinWords(changed, "and"))
 	})
-	volume.PrintWarnings(cli, slices.DeleteFunc(plan.Warnings, consent.Accepts))
+	volume.PrintWarnings(cli, slices.DeleteFunc(plan.Warnings, cli.Consent.Accepts))
 	if err != nil || len(changed) == 0 {
 		return err
 	}

@@ -108,12 +108,7 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 	if err := guard.confirmMaintenance(ctx, yes, input); err != nil {
 		return err
 	}
-	var result *client.MaintenanceResult
-	err = which.consent.Send(ctx, cli, func(acknowledge []string) (err error) {
-		input.Acknowledge = acknowledge
-		result, err = api.SetMaintenance(ctx, input)
-		return err
-	})
+	result, err := api.SetMaintenance(ctx, input)
 	if err != nil {
 		return err
 	}

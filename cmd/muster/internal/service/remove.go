@@ -68,12 +68,7 @@ func (r *removal) removeSeveral(
 	if err := guard.confirm(ctx, r.yes, externalIDs(plan)...); err != nil {
 		return err
 	}
-	var removed []client.Service
-	err = r.consent.Send(ctx, cli, func(acknowledge []string) (err error) {
-		input.Acknowledge = acknowledge
-		removed, err = api.RemoveServices(ctx, input)
-		return err
-	})
+	removed, err := api.RemoveServices(ctx, input)
 	if err != nil {
 		return err
 	}

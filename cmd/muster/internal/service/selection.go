@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -22,16 +21,14 @@ acknowledge that risk. --plan lists the services and the risks.`
 
 // selection has the flags of a command that changes several services at once.
 type selection struct {
-	labels  map[string]string
-	plan    bool
-	consent access.Consent
+	labels map[string]string
+	plan   bool
 }
 
 func (s *selection) declare(f *pflag.FlagSet) {
 	f.StringToStringVar(&s.labels, "label", nil,
 		"select the services with the label `KEY=VALUE`, instead of naming them; may be repeated")
 	f.BoolVar(&s.plan, "plan", false, "print the services and the risks, and change nothing")
-	s.consent.Declare(f)
 }
 
 // checkArgs accepts either names or --label.
@@ -76,7 +73,7 @@ func (s *selection) noteIfEmpty(cli *kit.CLI, services []client.Service) {
 func (s *selection) printPlan(cli *kit.CLI, plan *client.ServicePlan) error {
 	s.noteIfEmpty(cli, plan.Services)
 	for _, warning := range plan.Warnings {
-		access.PrintWarning(cli, warning)
+		cli.PrintWarning(warning)
 	}
 	return cli.PrintResult(plan, func(w io.Writer) { serviceListing(cli).PrintTable(w, pointersTo(plan.Services)...) })
 }

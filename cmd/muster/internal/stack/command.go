@@ -73,7 +73,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.verbose, "verbose", false, "also print what does not change, and the notes of earlier versions")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
-	flags.declareQuestions(f)
+	flags.declareQuestions(cli, f)
 	flags.declareBackup(f)
 	flags.declareInPlace(f)
 	flags.rehearsal.declare(f)
@@ -102,8 +102,8 @@ func (flags *upFlags) declareHosts(f *pflag.FlagSet) {
 	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the domain `SERVICE=NAME[/PATH]`; may be repeated")
 }
 
-func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
-	flags.consent.declare(f,
+func (flags *upFlags) declareQuestions(cli *kit.CLI, f *pflag.FlagSet) {
+	flags.consent.declare(cli, f,
 		"do not ask before taking a project over or making it private, a large copy, or replacing another "+
 			"checkout's mounted files")
 	f.StringArrayVar(&flags.keepData, "keep-data", nil,

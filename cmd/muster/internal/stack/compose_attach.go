@@ -267,7 +267,7 @@ func (t *attachment) follow(ctx context.Context, s *startup) error {
 	if err != nil {
 		return err
 	}
-	if err := t.live.stopApps(ctx, apps, t.attach.grace, &t.flags.consent.Consent); err != nil {
+	if err := t.live.stopApps(ctx, apps, t.attach.grace); err != nil {
 		return err
 	}
 	return t.live.refresh(ctx)

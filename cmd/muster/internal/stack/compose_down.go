@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -49,7 +48,7 @@ func composeDownCommand(cc *composeCLI) *cobra.Command {
 	f.StringVar(&d.images, "rmi", "", "`KIND` of unused images to remove too: local for built ones, or all")
 	f.BoolVar(&cc.dryRun, "dry-run", false, "only show what would be removed")
 	d.grace.declare(f)
-	d.consent.declare(f, downYesUsage)
+	d.consent.declare(cc.CLI, f, downYesUsage)
 	return c
 }
 
@@ -80,7 +79,7 @@ func (d *composeDown) remove(ctx context.Context, cc *composeCLI, services []str
 		if d.grace.duration() == nil && !slices.ContainsFunc(apps, hasHook) {
 			return nil
 		}
-		return p.stopApps(ctx, apps, d.grace, &d.consent.Consent)
+		return p.stopApps(ctx, apps, d.grace)
 	}
 	if len(others)+len(services) > 0 {
 		return d.removePart(ctx, p, apps, others)
@@ -176,7 +175,7 @@ func (d *composeDown) removePart(ctx context.Context, p *liveProject, apps, othe
 	if err := d.confirmSource(ctx, p.name, dir, applied); err != nil {
 		return err
 	}
-	if err := p.removeReplicas(ctx, apps, d.grace, &d.consent.Consent); err != nil {
+	if err := p.removeReplicas(ctx, apps, d.grace); err != nil {
 		return err
 	}
 	if len(others) > 0 {
@@ -186,10 +185,8 @@ func (d *composeDown) removePart(ctx context.Context, p *liveProject, apps, othe
 }
 
 // removeReplicas scales apps to 0. Removing them would lose the hosts and backups that the file does not describe.
-func (p *liveProject) removeReplicas(
-	ctx context.Context, apps []*liveApp, grace graceFlag, consent *access.Consent,
-) error {
-	if err := p.stopApps(ctx, apps, grace, consent); err != nil { // in the order of their dependencies
+func (p *liveProject) removeReplicas(ctx context.Context, apps []*liveApp, grace graceFlag) error {
+	if err := p.stopApps(ctx, apps, grace); err != nil { // in the order of their dependencies
 		return err
 	}
 	p.noteLiveData(ctx, apps)
@@ -207,7 +204,6 @@ func (p *liveProject) removeReplicas(
 
 func rmCommand(cc *composeCLI) *cobra.Command {
 	var force, stop bool
-	var consent access.Consent
 	c := &cobra.Command{
 		Use:         "rm [SERVICE...]",
 		Short:       "Remove the replicas of stopped services, with their files outside of volumes",
@@ -225,17 +221,17 @@ func rmCommand(cc *composeCLI) *cobra.Command {
 				return nil
 			}
 			if !force {
-				yes, err := access.Confirm(c.Context(), cc.CLI, "Remove "+output.JoinWords(namesOf(apps), "and")+"?")
+				yes, err := cc.Confirm(c.Context(), "Remove "+output.JoinWords(namesOf(apps), "and")+"?")
 				if !yes {
 					return cmp.Or(err, errors.New("nothing was removed; --force removes without asking"))
 				}
 			}
-			return p.removeReplicas(c.Context(), apps, graceFlag{-1}, &consent)
+			return p.removeReplicas(c.Context(), apps, graceFlag{-1})
 		},
 	}
 	c.Flags().BoolVarP(&force, "force", "f", false, "do not ask")
 	c.Flags().BoolVarP(&stop, "stop", "s", false, "first stop the services that run")
-	consent.DeclareInterruption(c.Flags())
+	cc.Consent.DeclareInterruption(c.Flags())
 	refuseFlags(c.Flags(), "volumes,v", volumesWayRound)
 	ignoreFlags(c.Flags(), "all,a")
 	return c

@@ -53,7 +53,7 @@ func runCommand(cc *composeCLI) *cobra.Command {
 	}
 	f := c.Flags()
 	r.declare(f)
-	r.declareFlags(f)
+	r.declareFlags(cc.CLI, f)
 	f.BoolVarP(&r.tty, "tty", "t", false, "give the command a terminal; if unset, it gets one when this command has one")
 	f.StringVar(&r.entrypoint, "entrypoint", "", "`COMMAND` in place of the entrypoint")
 	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "`FILE` with further environment variables; may be repeated")

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -16,7 +15,6 @@ import (
 
 func stopCommand(cc *composeCLI) *cobra.Command {
 	var grace graceFlag
-	var consent access.Consent
 	c := &cobra.Command{
 		Use:         "stop [SERVICE...]",
 		Short:       "Stop services; all their files stay",
@@ -26,7 +24,7 @@ func stopCommand(cc *composeCLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := p.stopApps(c.Context(), apps, grace, &consent); err != nil {
+			if err := p.stopApps(c.Context(), apps, grace); err != nil {
 				return err
 			}
 			p.noteLiveData(c.Context(), apps)
@@ -34,16 +32,16 @@ func stopCommand(cc *composeCLI) *cobra.Command {
 		},
 	}
 	grace.declare(c.Flags())
-	consent.DeclareInterruption(c.Flags())
+	cc.Consent.DeclareInterruption(c.Flags())
 	return c
 }
 
-func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace graceFlag, consent *access.Consent) error {
+func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace graceFlag) error {
 	if len(apps) == 0 {
 		return nil
 	}
 	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), Grace: grace.duration(), ResumeAfter: p.resumeAfter}
-	err := consent.SendInterrupting(ctx, p.CLI, func(interrupts bool) error {
+	err := p.Consent.SendInterrupting(ctx, func(interrupts bool) error {
 		in.InterruptMigration = interrupts
 		_, err := p.api.StopProject(ctx, in)
 		return err
@@ -85,7 +83,7 @@ func startCommand(cc *composeCLI) *cobra.Command {
 		Annotations: kit.Ignores("no-color"),
 		RunE:        func(c *cobra.Command, args []string) error { return s.start(c.Context(), cc, args) },
 	}
-	s.flags.declareQuestions(c.Flags())
+	s.flags.declareQuestions(cc.CLI, c.Flags())
 	c.Flags().BoolVar(&s.wait, "wait", false, "wait until the services are healthy")
 	c.Flags().IntVar(&s.seconds, "wait-timeout", 0, "maximum `SECONDS` to wait")
 	return c
@@ -195,7 +193,7 @@ func restartCommand(cc *composeCLI) *cobra.Command {
 		RunE:        func(c *cobra.Command, args []string) error { return r.restart(c.Context(), cc, args) },
 	}
 	r.grace.declare(c.Flags())
-	r.flags.declareQuestions(c.Flags())
+	r.flags.declareQuestions(cc.CLI, c.Flags())
 	c.Flags().BoolVar(&r.alone, "no-deps", false, "do not restart the services that have depends_on.restart")
 	return c
 }
@@ -220,7 +218,7 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 	}
 	mounting := p.withLocalFiles(apps)
 	var started []string
-	err = r.flags.consent.SendInterrupting(ctx, p.CLI, func(interrupts bool) (err error) {
+	err = p.Consent.SendInterrupting(ctx, func(interrupts bool) (err error) {
 		in.InterruptMigration = interrupts
 		if len(mounting) > 0 {
 			return r.restartWithFiles(ctx, s, mounting, in)
@@ -274,7 +272,7 @@ func (r *composeRestart) restartWithFiles(
 		return err
 	}
 	if len(r.project.Files.Project.Configs) == 0 { // only their content can lose a variable in a restart
-		r.flags.consent.Accept(model.WarnVariableUnset)
+		r.Consent.Accept(model.WarnVariableUnset)
 	}
 	if err := r.deploy(ctx, func(context.Context) error { return nil }); err != nil {
 		return err

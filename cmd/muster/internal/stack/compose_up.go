@@ -35,12 +35,12 @@ type deployment struct {
 	pull string
 }
 
-func (d *deployment) declareFlags(f *pflag.FlagSet) {
+func (d *deployment) declareFlags(cli *kit.CLI, f *pflag.FlagSet) {
 	f.BoolVar(&d.flags.build, "build", false, "build the images again")
 	f.StringVar(&d.pull, "pull", "", "`POLICY` in place of pull_policy: always, missing or never")
 	f.BoolVar(&d.flags.noDeps, "no-deps", false, "leave the dependencies as they are")
 	f.BoolVar(&d.flags.prune, "remove-orphans", false, "remove the services that are no longer in the file")
-	d.flags.declareQuestions(f)
+	d.flags.declareQuestions(cli, f)
 	d.flags.declareBackup(f)
 	d.flags.declareInPlace(f)
 	ignoreFlags(f, "quiet-pull quiet-build")
@@ -118,7 +118,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 		RunE:        func(c *cobra.Command, args []string) error { return u.start(c.Context(), cc, args) },
 	}
 	f := c.Flags()
-	u.declareFlags(f)
+	u.declareFlags(cc.CLI, f)
 	u.flags.declareHosts(f)
 	u.attach.declare(f)
 	f.BoolVarP(&u.detach, "detach", "d", false, "do not follow the logs")
@@ -158,7 +158,7 @@ func scaleCommand(cc *composeCLI) *cobra.Command {
 			return u.start(c.Context(), cc, services)
 		},
 	}
-	u.declareFlags(c.Flags())
+	u.declareFlags(cc.CLI, c.Flags())
 	return c
 }
 

@@ -58,7 +58,7 @@ func DownCommand(cli *kit.CLI) *cobra.Command {
 	d.project.Declare(f)
 	f.BoolVarP(&d.volumes, "volumes", "v", false, "also delete the project's own volumes, with their data")
 	f.BoolVar(&d.plan, "plan", false, "only show what would be removed")
-	d.consent.declare(f, downYesUsage)
+	d.consent.declare(cli, f, downYesUsage)
 	f.BoolVar(&d.wait.Wanted, "wait", true, "wait until the apps are removed")
 	f.DurationVar(&d.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
 	return c
@@ -155,19 +155,16 @@ func (d *down) removeCopy(ctx context.Context, api *client.Client, r *Result) (e
 
 // printWarnings leaves the risks to the consent, which shows them when it asks.
 func (d *down) printWarnings(warnings []model.Warning) {
-	volume.PrintWarnings(d.CLI, d.consent.WithoutQuestions(warnings, d.plan))
+	volume.PrintWarnings(d.CLI, d.Consent.WithoutQuestions(warnings, d.plan))
 }
 
 func (d *down) sendRemoval(
 	ctx context.Context, api *client.Client, in model.RemoveProjectInput,
 ) (plan *model.ProjectPlan, err error) {
-	err = d.consent.SendInterrupting(ctx, d.CLI, func(interrupts bool) error {
+	err = d.Consent.SendInterrupting(ctx, func(interrupts bool) error {
 		in.InterruptMigration = interrupts
-		return d.consent.Send(ctx, d.CLI, func(acknowledge []string) error {
-			in.Acknowledge = acknowledge
-			plan, err = api.RemoveProject(ctx, in)
-			return err
-		})
+		plan, err = api.RemoveProject(ctx, in)
+		return err
 	})
 	return plan, err
 }

@@ -47,7 +47,7 @@ func (u *up) stopWritersInPlace(ctx context.Context) error {
 	}
 	u.Notify("stopping %s for the copy", output.JoinWords(writers, "and"))
 	u.paths.stopped = writers
-	return live.stopApps(ctx, apps, graceFlag{-1}, &u.flags.consent.Consent)
+	return live.stopApps(ctx, apps, graceFlag{-1})
 }
 
 // keepWritersStopped renews the stop of stopWritersInPlace during a deployment, also that of a killed command.
@@ -125,7 +125,7 @@ func (u *up) omitLeftPlaces(plan *model.ProjectPlan) {
 		if len(leaving) > 0 && a.Plan != nil && !slices.ContainsFunc(a.Plan.Volumes, isLost) {
 			a.Plan.Warnings = slices.DeleteFunc(a.Plan.Warnings, func(w model.Warning) bool {
 				if w.Code == model.WarnVolumeLeftBehind && w.Risk != "" { // the server cannot know of the copy
-					u.flags.consent.Accept(w.Risk)
+					u.Consent.Accept(w.Risk)
 				}
 				return w.Code == model.WarnVolumeLeftBehind
 			})

@@ -113,7 +113,7 @@ func (u *up) prepareFill(ctx context.Context, b *compose.Bind, c pathChoices) er
 		Tracked:      projectdir.TrackedBelow(ctx, b.Local),
 		DeletedInGit: func(deleted map[string]bool) []string { return projectdir.OnceTracked(ctx, b.Local, deleted) },
 	}
-	if !u.flags.consent.answers(model.Warning{Code: codeIgnoredFile}) {
+	if !u.isAnswered(model.Warning{Code: codeIgnoredFile}) {
 		o.MayBeData = func(paths []string) []string { return ignoredFiles(ctx, b, paths) }
 	}
 	fill, err := volumefill.Prepare(ctx, u.api, b.Volume, b.Local, o)

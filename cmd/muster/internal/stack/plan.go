@@ -52,7 +52,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	}
 	var rows []row
 	for _, q := range u.questions(plan) {
-		if u.flags.plan || u.flags.consent.answers(q) {
+		if u.flags.plan || u.isAnswered(q) {
 			rows = append(rows, row{"!", cmp.Or(q.Risk, q.Code), q.Message})
 		}
 	}
@@ -335,7 +335,7 @@ func leftVolumeRows(plan *model.ProjectPlan) (rows []row) {
 func (u *up) printWarnings(plan *model.ProjectPlan) {
 	warnings := slices.DeleteFunc(warningsOf(plan), func(w model.Warning) bool {
 		isAsked := isQuestion(w) && !u.flags.plan
-		return isAsked || u.flags.consent.answers(w) || slices.Contains(u.warned, w)
+		return isAsked || u.isAnswered(w) || slices.Contains(u.warned, w)
 	})
 	if !u.printsAll() {
 		warnings = volume.WithoutRoutineWarnings(warnings)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
@@ -59,27 +58,30 @@ func isQuestion(w model.Warning) bool {
 
 // consent adds --yes to the answers of --acknowledge.
 type consent struct {
-	access.Consent
 	yes bool
 }
 
-func (c *consent) declare(f *pflag.FlagSet, yesUsage string) {
+func (c *consent) declare(cli *kit.CLI, f *pflag.FlagSet, yesUsage string) {
 	f.BoolVarP(&c.yes, "yes", "y", false, yesUsage)
-	c.Declare(f, slices.Concat(codesOfYes(), askedWarnings(), []string{
+	cli.Consent.Declare(f, slices.Concat(codesOfYes(), askedWarnings(), []string{
 		codeIgnoredFile, codeTakeOverCopy, model.WarnMigrationInterrupted, model.WarnVariablesDiffer,
 		model.WarnCheckoutIncomplete,
 	})...)
 }
 
-func (c *consent) answers(question model.Warning) bool {
+func (c *consent) answers(cli *kit.CLI, question model.Warning) bool {
 	isAnsweredByYes := c.yes && slices.Contains(codesOfYes(), question.Code)
-	return isAnsweredByYes || c.Accepts(question)
+	return isAnsweredByYes || cli.Consent.Accepts(question)
 }
 
 // confirm returns CONFLICT unless the flags or the user answer all questions with yes.
 func (c *consent) confirm(ctx context.Context, cli *kit.CLI, questions ...model.Warning) error {
-	return c.Confirm(ctx, cli, slices.DeleteFunc(slices.Clone(questions), c.answers))
+	isAnswered := func(question model.Warning) bool { return c.answers(cli, question) }
+	return cli.Consent.Confirm(ctx, slices.DeleteFunc(slices.Clone(questions), isAnswered))
 }
+
+// isAnswered reports whether a flag or an earlier answer accepts the effect of a question.
+func (u *up) isAnswered(question model.Warning) bool { return u.flags.consent.answers(u.CLI, question) }
 
 // warningsOf returns the warnings of a project and of its apps, each once.
 func warningsOf(plan *model.ProjectPlan) (distinct []model.Warning) {
@@ -135,7 +137,7 @@ func (u *up) askConsent(ctx context.Context, plan *model.ProjectPlan) error {
 
 // askBeforeBuild is askConsent for a plan that is not shown.
 func (u *up) askBeforeBuild(ctx context.Context, plan *model.ProjectPlan) error {
-	if len(slices.DeleteFunc(u.questions(plan), u.flags.consent.answers)) == 0 {
+	if len(slices.DeleteFunc(u.questions(plan), u.isAnswered)) == 0 {
 		return nil
 	}
 	if u.Format == output.AsTable {

@@ -55,12 +55,7 @@ func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
 		Timeout: &timeout,
 		Accept:  flags.accept,
 	}
-	var begun *model.Rehearsal
-	err := u.flags.consent.Send(ctx, u.CLI, func(acknowledge []string) (err error) {
-		in.Acknowledge = acknowledge
-		begun, err = u.api.RehearseProject(ctx, model.RehearseProjectInput{Update: in, Options: options})
-		return err
-	})
+	begun, err := u.api.RehearseProject(ctx, model.RehearseProjectInput{Update: in, Options: options})
 	switch {
 	case err != nil && ctx.Err() != nil:
 		u.Notify("the rehearsal may have begun; to cancel it, run muster project rehearsal %s --cancel", in.Name)

@@ -88,7 +88,7 @@ func Deploy(ctx context.Context, std kit.Std, server *kit.Endpoint, file string)
 	u.Timeout = timeout
 	u.flags.Files = []string{file}
 	u.flags.verbose = true // so that its error has the cause
-	u.flags.consent.Accept(model.WarnVariableUnset)
+	u.Consent.Accept(model.WarnVariableUnset)
 	u.flags.wait = kit.WaitFlags{Wanted: true, Timeout: timeout}
 	err := u.run(ctx)
 	return u.result, err
@@ -288,12 +288,7 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 	if rehearsesFirst || u.flags.rehearsal.only {
 		return u.rehearse(ctx, in)
 	}
-	var applied *model.ProjectPlan
-	err := u.flags.consent.Send(ctx, u.CLI, func(acknowledge []string) (err error) {
-		in.Acknowledge = acknowledge
-		applied, err = u.api.ApplyProject(ctx, in)
-		return err
-	})
+	applied, err := u.api.ApplyProject(ctx, in)
 	if err != nil {
 		return u.project.ExplainError(err)
 	}

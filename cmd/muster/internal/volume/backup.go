@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -66,7 +65,6 @@ together, except with --as or --alone.`
 
 func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RestoreVolumeInput
-	var consent access.Consent
 	var predecessor predecessorConsent
 	var node string
 	var detach bool
@@ -79,7 +77,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 			restore := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
 				in.Name, in.NodeID = name, flagvalue.NilIfEmpty(node)
 				var begun *client.VolumeRestore
-				err := consent.SendRecovery(ctx, cli, func(evenIfServing bool) error {
+				err := cli.Consent.SendRecovery(ctx, func(evenIfServing bool) error {
 					return predecessor.send(ctx, cli, func(ifSameInstance bool) (err error) {
 						in.EvenIfServing, in.IfSameInstance = evenIfServing, ifSameInstance
 						begun, err = api.RestoreVolumeWithWarnings(ctx, in)
@@ -109,7 +107,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 		"after the download, stop its apps and their dependents, or its persistent instance, for the switch")
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
-	consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	predecessor.declare(c)
 	DeclareDetachFlag(c, &detach)
 	return c

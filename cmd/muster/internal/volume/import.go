@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/filecopy"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
@@ -39,15 +38,9 @@ unless all files arrive. The previous volume is kept under another name.`
 const importExamples = `  muster volume import shop.uploads ./uploads
   docker run --rm -v shop_db:/v busybox tar -c -C /v . | muster volume import shop.db -`
 
-// importRequest is the input of an import, with the answer to its confirmation.
-type importRequest struct {
-	model.ImportVolumeInput
-	consent access.Consent
-}
-
 func volumeImportCommand(cli *kit.CLI) *cobra.Command {
 	var node string
-	var in importRequest
+	var in model.ImportVolumeInput
 	c := &cobra.Command{
 		Use:     "import VOLUME SOURCE",
 		Short:   "Create or replace a volume from a directory or a tar file",
@@ -64,14 +57,14 @@ func volumeImportCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume; if unset, its own, or that of its project's volumes")
-	in.consent.DeclareRecovery(c.Flags())
+	cli.Consent.DeclareRecovery(c.Flags())
 	cli.SetCompletionIn(c, "SOURCE", kit.CompleteFiles)
 	return c
 }
 
 // importSource returns the job of an import once its node has all files.
 func importSource(
-	ctx context.Context, cli *kit.CLI, api *client.Client, in importRequest, source string,
+	ctx context.Context, cli *kit.CLI, api *client.Client, in model.ImportVolumeInput, source string,
 ) (*model.VolumeJob, error) {
 	if source == "-" {
 		if output.IsTerminal(cli.Std.In) {
@@ -142,12 +135,12 @@ func orderImport(
 }
 
 func sendArchive(
-	ctx context.Context, cli *kit.CLI, api *client.Client, in importRequest, from io.Reader,
+	ctx context.Context, cli *kit.CLI, api *client.Client, in model.ImportVolumeInput, from io.Reader,
 ) (*model.VolumeJob, error) {
 	var j *model.VolumeJob
-	err := in.consent.SendRecovery(ctx, cli, func(evenIfServing bool) (err error) {
+	err := cli.Consent.SendRecovery(ctx, func(evenIfServing bool) (err error) {
 		in.EvenIfServing = evenIfServing
-		j, err = orderImport(ctx, cli, api, in.ImportVolumeInput)
+		j, err = orderImport(ctx, cli, api, in)
 		return err
 	})
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -22,7 +21,7 @@ func PrintWarnings(cli *kit.CLI, warnings []model.Warning) {
 			cli.Notify("note: %s", output.OneLine(w.Message))
 			continue
 		}
-		access.PrintWarning(cli, w)
+		cli.PrintWarning(w)
 	}
 }
 

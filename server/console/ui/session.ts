@@ -103,8 +103,8 @@ async function post(path: string, key: string, body: unknown): Promise<unknown> 
 }
 
 // ask sends a query or a mutation. It throws the first error of the answer.
-export async function ask<T>(key: string, query: string, variables?: unknown): Promise<T> {
-  const { data, errors } = (await post('graphql', key, { query, variables })) as Answer<T>;
+export async function ask<T>(key: string, query: string, variables?: unknown, extensions?: unknown): Promise<T> {
+  const { data, errors } = (await post('graphql', key, { query, variables, extensions })) as Answer<T>;
   if (errors?.[0]) throw new Refusal(200, errors[0].message, errors[0].extensions?.code, errors[0].extensions);
   return data;
 }

@@ -35,7 +35,7 @@ export class Client {
     private readonly ended: (reason: string) => void,
     accepts: (risks: Risk[]) => Promise<boolean>, // asks the user
   ) {
-    this.mutations = new Mutations((text, variables) => this.post(text, variables), accepts);
+    this.mutations = new Mutations((...request) => this.post(...request), accepts);
     this.socket = createClient({
       url: () => socketOf('graphql', session.key),
       connectionParams: headersOf(session.key),
@@ -71,9 +71,9 @@ export class Client {
     return (await this.mutations.send(text, variables as Record<string, unknown> | undefined)) as Result;
   }
 
-  private async post<Result>(text: string, variables?: unknown): Promise<Result> {
+  private async post<Result>(text: string, variables?: unknown, extensions?: unknown): Promise<Result> {
     try {
-      return await ask<Result>(this.session.key, text, variables);
+      return await ask<Result>(this.session.key, text, variables, extensions);
     } catch (cause) {
       if (cause instanceof Refusal && cause.status === 401) this.ended(cause.message);
       throw cause;

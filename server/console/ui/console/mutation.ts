@@ -4,7 +4,7 @@ import { Refusal } from '../session';
 import { mutationsWithRequestId } from './operations';
 
 type Fields = Record<string, unknown>;
-type Send = (text: string, variables?: unknown) => Promise<unknown>;
+type Send = (text: string, variables: unknown, extensions: unknown) => Promise<unknown>;
 
 // Risk is an effect for which the server refuses a request, until the user has accepted it.
 export interface Risk {
@@ -27,11 +27,17 @@ const repeatsWithin = 10 * 60_000;
 export const fieldOf = (operation: string): string =>
   /^(?:query|mutation|subscription)[^{]*\{\s*(?:\w+:\s*)?(\w+)/m.exec(operation)?.[1] ?? '';
 
+// Additions is what this file adds to a mutation.
+interface Additions {
+  fields: Fields; // of the input
+  acknowledge: string[]; // the accepted risks; they go into the extensions of the request, which every mutation has
+}
+
 // Mutations sends the mutations of one session.
 export class Mutations {
-  // The added fields of each request whose outcome is unknown. If the user repeats such a request, it is sent with the
-  // same fields, so that the server carries it out only once.
-  private readonly unanswered = new Map<string, { fields: Fields; since: number }>();
+  // The additions to each request whose outcome is unknown. If the user repeats such a request, it is sent with the
+  // same additions, so that the server carries it out only once.
+  private readonly unanswered = new Map<string, { added: Additions; since: number }>();
 
   constructor(
     private readonly post: Send,
@@ -42,35 +48,36 @@ export class Mutations {
     const key = text + JSON.stringify(variables);
     const earlier = this.unanswered.get(key);
     const isRepeated = earlier && Date.now() - earlier.since < repeatsWithin;
-    let fields = isRepeated ? earlier.fields : newFields(text);
+    let added = isRepeated ? earlier.added : { fields: newFields(text), acknowledge: [] };
     for (;;) {
-      this.unanswered.set(key, { fields, since: Date.now() });
+      this.unanswered.set(key, { added, since: Date.now() });
+      const { fields, acknowledge } = added;
+      const extensions = acknowledge.length > 0 ? { acknowledge } : undefined;
       try {
-        const result = await this.post(...withFields(text, variables, fields));
+        const result = await this.post(...withFields(text, variables, fields), extensions);
         this.unanswered.delete(key);
         return result;
       } catch (cause) {
         if (!isDefinite(cause)) throw cause;
         this.unanswered.delete(key);
-        fields = { ...fields, ...(await this.askForConsent(cause, fields)) };
+        added = await this.askForConsent(cause, added);
       }
     }
   }
 
-  // askForConsent returns the fields with which the server accepts a refused request. It throws if there are none, or if
-  // the user declines.
-  private async askForConsent(refusal: Refusal, sent: Fields): Promise<Fields> {
+  // askForConsent returns the additions with which the server accepts a refused request. It throws if there are none,
+  // or if the user declines.
+  private async askForConsent(refusal: Refusal, sent: Additions): Promise<Additions> {
     const details = refusal.details as { risks?: (Risk & { risk: string })[]; consent?: Risk & { input: Fields } };
-    const acknowledged = (sent.acknowledge ?? []) as string[];
-    const risks = details.risks?.filter(({ risk }) => !acknowledged.includes(risk)) ?? [];
+    const risks = details.risks?.filter(({ risk }) => !sent.acknowledge.includes(risk)) ?? [];
     if (risks.length > 0) {
       if (!(await this.accepts(risks))) throw new Declined();
-      return { acknowledge: [...acknowledged, ...risks.map(({ risk }) => risk)] };
+      return { ...sent, acknowledge: [...sent.acknowledge, ...risks.map(({ risk }) => risk)] };
     }
     const { consent } = details;
-    if (!consent || Object.keys(consent.input).every((field) => field in sent)) throw refusal;
+    if (!consent || Object.keys(consent.input).every((field) => field in sent.fields)) throw refusal;
     if (!(await this.accepts([consent]))) throw new Declined();
-    return consent.input;
+    return { ...sent, fields: { ...sent.fields, ...consent.input } };
   }
 }
 
@@ -83,7 +90,7 @@ const isDefinite = (cause: unknown): cause is Refusal =>
 
 // withFields adds fields to the input of a mutation. The input is either the variable `input`, or is written out in the
 // text, as in the fix of a problem.
-function withFields(text: string, variables: Fields, fields: Fields): Parameters<Send> {
+function withFields(text: string, variables: Fields, fields: Fields): [string, Fields] {
   if (variables.input) return [text, { ...variables, input: { ...variables.input, ...fields } }];
   const replaced = Object.entries(fields).filter(([name]) => name in variables);
   const written = Object.entries(fields)

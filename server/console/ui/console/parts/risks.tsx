@@ -56,9 +56,11 @@ function RisksDialog({ risks, answer }: Question): ReactNode {
           <p>
             <bdi>{beginsWithWord(message) ? sentence(message) : message}</bdi>.
           </p>
-          <p>
-            To avoid that, <bdi>{avoid}</bdi>.
-          </p>
+          {avoid && (
+            <p>
+              To avoid that, <bdi>{avoid}</bdi>.
+            </p>
+          )}
         </div>
       ))}
       <label className="plan-choice">

@@ -37,8 +37,7 @@ func (p *project) hadValue(name string) bool {
 			return !o.Empty
 		}
 	}
-	hasLiveValue := p.live != nil && p.live.Variables[name] != ""
-	return hasLiveValue || slices.Contains(p.encrypted.Removed, name)
+	return p.pasted[name] != "" || slices.Contains(p.encrypted.Removed, name)
 }
 
 // replacingValues returns those of some empty variables that newly stand in a setting which has a value in the live file.

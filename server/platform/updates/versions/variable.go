@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/platform/updates/history"
 	"github.com/muster-cloud/muster/server/platform/updates/plans"
 	"github.com/muster-cloud/muster/server/resources/catalog"
@@ -15,7 +16,7 @@ import (
 
 // Variables returns the variables of a project without their values. The project need not exist.
 func (r *Area) Variables(ctx context.Context, project string) (*model.ProjectVariables, error) {
-	file, err := r.FileOf(ctx, project, 0) // checks the caller
+	pasted, err := r.PastedVariables(ctx, project, 0) // checks the caller
 	if err := cmp.Or(err, model.CheckProjectName("project", project)); err != nil {
 		return nil, err
 	}
@@ -27,7 +28,7 @@ func (r *Area) Variables(ctx context.Context, project string) (*model.ProjectVar
 		o.Status = variableStatus(v, o, latest)
 		out.Variables = append(out.Variables, o.ProjectVariable)
 	}
-	for _, name := range slices.Sorted(maps.Keys(base.ValueOrZero(file).Variables)) {
+	for _, name := range slices.Sorted(maps.Keys(pasted)) {
 		if _, overridden := all[name]; !overridden {
 			out.Pasted = append(out.Pasted, name)
 		}
@@ -38,6 +39,43 @@ func (r *Area) Variables(ctx context.Context, project string) (*model.ProjectVar
 		}
 	}
 	return out, nil
+}
+
+// PastedVariables returns the variables that a pasted file reads if it is given none. These are the variables of a
+// version, where 0 means the latest. If that version is gone or was not pasted, they are those that a removal has kept.
+func (r *Area) PastedVariables(ctx context.Context, project string, number int) (map[string]string, error) {
+	file, err := r.FileOf(ctx, project, number) // checks the caller
+	if err != nil {
+		return nil, err
+	}
+	if file == nil {
+		return catalog.KeptPastedVariables(r.core.View(), project), nil
+	}
+	return file.Variables, nil
+}
+
+// keepPastedVariables lets the pasted variables of a project outlast the removal of its versions.
+func (r *Area) keepPastedVariables(v View, w *Writes, project string) error {
+	return catalog.KeepPastedVariables(v, w, project, newestPastedVariables(v, project), r.core.Opts.Now())
+}
+
+// keptVariableNames returns the sorted names of all variables that outlast the removal of a project.
+func keptVariableNames(v View, project string) []string {
+	names := slices.Collect(maps.Keys(catalog.AllVariablesOf(v, project)))
+	names = slices.AppendSeq(names, maps.Keys(newestPastedVariables(v, project)))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// newestPastedVariables returns the variables of the newest version that was pasted, or nil.
+func newestPastedVariables(v View, project string) map[string]string {
+	for _, version := range appstate.VersionsOf(v, project) {
+		parts, _ := history.Decode(v, version) // an unreadable version must not prevent the removal
+		if parts.File != nil {
+			return parts.File.Variables
+		}
+	}
+	return nil
 }
 
 // DifferingVariables returns the sorted names of the stored variables whose model.VariableChecksum is not the given

@@ -43,7 +43,8 @@ func (g gate) resolveOnce(ctx context.Context, field *graphql.FieldContext, next
 }
 
 // comparedInput returns the fields by which two requests are the same. It omits zero values, so that a new optional
-// field changes nothing. It hides secrets, which could be guessed from the stored hash: replays compare those.
+// field changes nothing, and the consent to risks. It hides secrets, which could be guessed from the stored hash:
+// replays compare those.
 func comparedInput(input any) (fields map[string]any, err error) {
 	text, err := json.Marshal(input)
 	if err != nil {
@@ -52,6 +53,7 @@ func comparedInput(input any) (fields map[string]any, err error) {
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return nil, err
 	}
+	delete(fields, model.AcknowledgeField)
 	for name, value := range fields {
 		if value == nil || reflect.ValueOf(value).IsZero() {
 			delete(fields, name)

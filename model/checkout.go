@@ -82,7 +82,8 @@ const (
 	WarnDirectoryRenamed = "DIRECTORY_RENAMED"
 	// WarnPathNotShared: two projects each have their own copy of a bind mount.
 	WarnPathNotShared = "PATH_NOT_SHARED"
-	// WarnPathInUse: another project or program writes to the source of a bind mount.
+	// WarnPathInUse: a program outside of muster writes to the source of a bind mount, or another project writes to a
+	// source that is about to be copied or was renamed.
 	WarnPathInUse = "PATH_IN_USE"
 	// WarnDirectoryReplaced: the source of a bind mount is missing, empty or replaced, and the live data stays.
 	WarnDirectoryReplaced = "DIRECTORY_REPLACED"

@@ -52,6 +52,9 @@ type HostInput struct {
 	AllowHTTP  *bool         `json:"allowHttp,omitzero"`
 	Logins     []string      `json:"logins,omitzero"` // USER:PASSWORD, USER:HASH with a bcrypt hash, or USER to keep one
 	AllowFrom  []string      `json:"allowFrom,omitzero"`
+	// Public declares that everybody may reach the host. It ends the restrictions that the host would keep, and has no
+	// effect beside a restriction of the same input.
+	Public *bool `json:"public,omitzero"`
 
 	Headers     []string `json:"headers,omitzero"`     // of responses, as NAME: VALUE
 	Redirects   []string `json:"redirects,omitzero"`   // PATTERN TARGET [permanent]
@@ -88,8 +91,23 @@ type SetConsoleHostInput struct {
 	IfVersion string `json:"ifVersion,omitzero"`
 }
 
+// IsRestricted reports whether the input names a login, allowed networks or a forward authentication.
+func (h HostInput) IsRestricted() bool {
+	return len(h.Logins)+len(h.AllowFrom) > 0 || valueOr(h.ForwardAuth, "") != ""
+}
+
+// IsPublic reports whether the input declares the host public, and names no restriction.
+func (h HostInput) IsPublic() bool { return valueOr(h.Public, false) && !h.IsRestricted() }
+
+// WithoutRestrictions returns h with empty restrictions, which end those that the host has.
+func (h HostInput) WithoutRestrictions() HostInput {
+	h.Logins, h.AllowFrom, h.ForwardAuth = []string{}, []string{}, new("")
+	return h
+}
+
 // WithDefaults returns h with the settings of other that it omits. Untranslated, Waive and Pinned stay as they are.
 func (h HostInput) WithDefaults(other HostInput) HostInput {
+	h.Public = cmp.Or(h.Public, other.Public)
 	h.Port = cmp.Or(h.Port, other.Port)
 	h.Protocol = cmp.Or(h.Protocol, other.Protocol)
 	h.StripPath = cmp.Or(h.StripPath, other.StripPath)
@@ -154,6 +172,8 @@ type Host struct {
 	Users      []string     `json:"users"`
 	AllowFrom  []string     `json:"allowFrom"`
 	Pinned     bool         `json:"pinned"`
+	// Public reports that its owner has declared that everybody may reach it. Such a host has no restriction.
+	Public bool `json:"public,omitempty"`
 
 	Headers     []string `json:"headers,omitempty"`
 	Redirects   []string `json:"redirects,omitempty"`

@@ -98,7 +98,7 @@ func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error
 		in.Port = ports[0].Target
 	}
 	in.Publish = publishedFor(ports, in.Port)
-	if len(ports) == 1 && ports[0].Count == 1 && in.Publish != nil {
+	if len(ports) == 1 && ports[0].Count == 1 && !ports[0].Public && in.Publish != nil {
 		ports = nil
 	}
 	in.Runtime.Ports = ports

@@ -43,6 +43,32 @@ func TestInstance_AsksBeforeItMountsTheVolumeOfAnother(t *testing.T) {
 	}
 }
 
+// The command itself asks about the volume of a persistent instance, and the server refuses a second writer. One answer
+// is enough for both, but --yes accepts no risk.
+func TestInstance_AsksOnceAboutASharedVolume(t *testing.T) {
+	const warning = `"code":"VOLUME_SHARED","message":"it has the data of ann"`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		answer := `{"data":{"instance":{"name":"bob"},"planMounts":[{` + warning + `}]}}`
+		if strings.Contains(string(body), "VOLUME_SHARED:data") {
+			answer = `{"errors":[{"message":"the risk was accepted","extensions":{"code":"NOT_FOUND"}}]}`
+		} else if strings.Contains(string(body), "mutation") {
+			answer = `{"errors":[{"extensions":{"code":"CONFLICT","risks":[{"risk":"VOLUME_SHARED:data",` + warning + `}]}}]}`
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, answer)
+	}))
+	defer server.Close()
+	m := &monitor{t, map[string]string{"MUSTER_SERVER": server.URL, "MUSTER_KEY": someKey}}
+
+	for _, line := range []string{"instance launch --type NANO -v data:/srv", "instance update bob -v data:/srv"} {
+		m.muster(exit.Conflict, line, "the data of ann", "--acknowledge VOLUME_SHARED:data")
+		m.muster(exit.Conflict, line+" --yes", "--acknowledge VOLUME_SHARED:data")
+		m.muster(exit.NotFound, line+" --acknowledge VOLUME_SHARED:data", "the risk was accepted")
+		m.answering("y\nn", exit.NotFound, line, "the data of ann", "the risk was accepted") // a second question gets a no
+	}
+}
+
 func TestInstanceUpdate_NamesANewVolume(t *testing.T) {
 	code, _, said := answers(t, map[string]string{
 		"InstanceByID":     `{"instance": {"id": "i-7"}}`,

@@ -29,7 +29,7 @@ func TestRecover_SendsTheConfirmationOnlyWithItsCode(t *testing.T) {
 		for flag, want := range map[string]int{
 			"":                                exit.Conflict,
 			" --acknowledge APP_STILL_SERVES": exit.NotFound,
-			" --acknowledge PATH_OPENED":      exit.Usage,
+			" --acknowledge PATH_OPENED":      exit.Conflict,
 		} {
 			env := map[string]string{"MUSTER_SERVER": server.URL, "MUSTER_KEY": someKey}
 			if code, _, said := run(env, strings.Fields(command+flag)...); code != want {

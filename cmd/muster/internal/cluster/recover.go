@@ -53,7 +53,7 @@ func backupRecoverCommand(cli *kit.CLI) *cobra.Command {
 		Use: "recover DESTINATION", Short: "Bring the whole cluster back on a blank machine",
 		Long: backupRecoverLong, Example: backupRecoverExamples,
 		Args:        kit.ExactArgs(1, "the destination that muster backup setup has printed"),
-		Annotations: kit.UsesOnly("output"),
+		Annotations: kit.UsesOnly("output", "acknowledge"),
 		RunE:        func(c *cobra.Command, args []string) error { return r.run(c.Context(), args[0]) },
 	}
 	f := c.Flags()

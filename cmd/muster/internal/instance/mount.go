@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const yesUsage = "do not ask before sharing or taking over the volume of another instance"
+const yesUsage = "do not ask before mounting the volume of another instance; a second writer needs --acknowledge"
 
 func isTakeover(warning model.Warning) bool { return warning.Code == model.WarnVolumeTakenOver }
 
@@ -25,8 +25,26 @@ func planLaunchMounts(ctx context.Context, api *client.Client, in model.LaunchIn
 	if in.Persistent && in.RootVolume == "" {
 		plan.RootVolume = in.Name + ".root"
 	}
-	warnings, _ := api.PlanMounts(ctx, plan) // the launch reports the error
-	return warnings
+	return planMounts(ctx, api, plan)
+}
+
+// planMounts asks about each volume separately, because a warning doesn't say which volume it is about.
+func planMounts(ctx context.Context, api *client.Client, plan model.PlanMountsInput) (planned []model.Warning) {
+	for _, mount := range plan.Volumes {
+		if mount.Name == "" {
+			continue
+		}
+		single := plan
+		single.Volumes = []model.VolumeMount{mount}
+		warnings, _ := api.PlanMounts(ctx, single) // the mutation reports the error
+		for _, warning := range warnings {
+			if warning.Code == model.WarnVolumeShared {
+				warning = warning.AsRisk(mount.Name)
+			}
+			planned = append(planned, warning)
+		}
+	}
+	return planned
 }
 
 // printLaunchWarnings also prints the planned takeovers, whose warnings are gone if the instance has started already.
@@ -42,19 +60,23 @@ func printLaunchWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, 
 	volume.PrintWarnings(cli, warnings)
 }
 
-// confirmMounts asks before an instance gets the volume of another one.
+// confirmMounts asks before an instance gets the volume of another one. The answer about a shared volume also accepts
+// the risk for which the server would refuse a second writer, so that nobody is asked twice.
 func confirmMounts(ctx context.Context, cli *kit.CLI, planned []model.Warning) error {
-	if len(planned) == 0 {
-		return nil
-	}
+	var shared []model.Warning
 	for _, warning := range planned {
-		cli.Notify("warning: %s", output.OneLine(warning.Message))
+		if warning.Risk != "" {
+			shared = append(shared, warning)
+		} else {
+			cli.Notify("warning: %s", output.OneLine(warning.Message))
+		}
 	}
-	question := "Share that data?"
-	if slices.ContainsFunc(planned, isTakeover) {
-		question = "Take it over?"
+	if len(shared) < len(planned) {
+		if err := access.RequireYes(ctx, cli, false, "Take it over?"); err != nil {
+			return err
+		}
 	}
-	return access.RequireYes(ctx, cli, false, question)
+	return cli.Consent.Confirm(ctx, shared)
 }
 
 // confirmAttachments is confirmMounts for an update.
@@ -67,8 +89,7 @@ func confirmAttachments(ctx context.Context, cli *kit.CLI, api *client.Client, i
 		return err
 	}
 	plan := model.PlanMountsInput{Volumes: in.Volumes, Name: i.Name, RootVolume: i.RootVolume}
-	planned, _ := api.PlanMounts(ctx, plan) // the update reports the error
-	return confirmMounts(ctx, cli, planned)
+	return confirmMounts(ctx, cli, planMounts(ctx, api, plan))
 }
 
 // noteNewVolumes names the attached volumes that the node of an instance does not have yet, which shows a mistyped name.

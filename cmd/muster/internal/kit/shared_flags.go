@@ -60,9 +60,12 @@ func usesShared(c *cobra.Command, flag string) bool {
 	return !slices.Contains(strings.Fields(c.Annotations[ignoresKey]), flag)
 }
 
-// onlyReads reports whether the name of a command says that it sends no mutation.
+// onlyReads reports whether the name of a command says that it changes nothing, and so causes no risk. This only
+// shortens the help: such a command accepts --acknowledge too.
 func onlyReads(c *cobra.Command) bool {
-	return slices.Contains([]string{"list", "ls", "ps", "show", "history", "logs", "top", "watch", "why"}, c.Name())
+	const names = `list ls ps show history logs top watch why health status query audit whoami uptime render prometheus
+		jobs list-backups logins nodes images config port`
+	return slices.Contains(strings.Fields(names), c.Name())
 }
 
 // DeclareSharedFlags declares the flags that every command accepts.

@@ -231,9 +231,7 @@ func (m *firstMachine) logIn(ctx context.Context) (err error) {
 		KeySource: "context " + m.saved.Name,
 	}
 	m.UseOtherMachines(m.Endpoint, &m.saved, true)
-	o := m.Endpoint.ClientOptions(m.Timeout)
-	o.Consent = m.Consent
-	if m.api, err = client.New(o); err != nil {
+	if m.api, err = client.New(m.Endpoint.ClientOptions(m.Timeout)); err != nil {
 		return err
 	}
 	_, err = m.api.Whoami(ctx)

@@ -50,6 +50,24 @@ func TestConsole_Risks(t *testing.T) {
 		says(t, console.mustCLI("app", "show", "db", "-o", "json"), `"replicas": 2`)
 	})
 
+	b.run("a mutation whose input has no field acknowledge", func(t *testing.T) {
+		b.visit("jobs")
+		b.press("Create job")
+		b.fill("Name", "reports/export")
+		b.fill("Image", "minimal")
+		b.fill("Command", "true")
+		evaluate[bool](b, `document.querySelector(".modal details").open = true`)
+		b.press("Add a volume")
+		b.fill("Volume", "rows")
+		b.fill("Mounted at", "/data")
+		b.press("Create")
+		b.shows("[role=alertdialog]", "Continue despite this risk?")
+		b.inspect("risk-of-job")
+		b.acceptRisk("rows")
+		b.lacks(".modal")
+		says(t, console.mustCLI("job", "list"), "reports/export")
+	})
+
 	b.run("a button", func(*testing.T) {
 		b.visit("apps/admin")
 		b.press("More actions", "Remove admin", "Remove")

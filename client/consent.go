@@ -15,8 +15,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Consent decides about the risks of all mutations of a client, for a program that can ask a person. Its methods have to
-// be safe for concurrent use.
+// Consent decides about the risks of all mutations of a client, for a program that can ask a person. Its methods have
+// to be safe for concurrent use.
 type Consent interface {
 	// Acknowledged returns what each mutation accepts from the start, in the form that WithAcknowledge takes.
 	Acknowledged() []string
@@ -105,8 +105,8 @@ func withAcknowledgeField(variables any, risks []string) any {
 	return copied.Interface()
 }
 
-// findAcknowledgeField searches a struct, and then the structs within it, such as the input of a mutation and the update
-// in the input of a rehearsal. It follows no pointer, which would lead to the caller's own data.
+// findAcknowledgeField searches a struct, and then the structs within it, such as the input of a mutation and the
+// update in the input of a rehearsal. It follows no pointer, which would lead to the caller's own data.
 func findAcknowledgeField(v reflect.Value) *[]string {
 	if v.Kind() != reflect.Struct || !v.CanSet() {
 		return nil
@@ -123,7 +123,7 @@ func findAcknowledgeField(v reflect.Value) *[]string {
 	return nil
 }
 
-// addExtensions puts extensions.acknowledge into the body of a request, because genqlient's requests have no extensions.
+// addExtensions puts extensions.acknowledge into the body of a request, because genqlient cannot send extensions.
 func addExtensions(request *http.Request) error {
 	risks, isAcknowledging := request.Context().Value(extensionKey{}).([]string)
 	if !isAcknowledging {

@@ -91,7 +91,7 @@ func TestRisks_OfAnyMutationCanBeAnswered(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			m := startRefusingServer(t)
 
-			m.muster(exit.Conflict, line, "n1 runs a database", "to avoid that, drain it", "--acknowledge NODE_IN_USE:n1")
+			m.muster(exit.Conflict, line, "n1 runs a database", "drain it", "--acknowledge NODE_IN_USE:n1")
 			m.muster(exit.Conflict, line+" --acknowledge NODE_IN_USE:n2", "--acknowledge NODE_IN_USE:n1")
 			m.muster(exit.NotFound, line+" --acknowledge NODE_IN_USE:n1", "the risk was accepted", "not a database")
 			m.muster(exit.NotFound, "--acknowledge node-in-use "+line, "the risk was accepted")

@@ -53,7 +53,8 @@ func TestInstance_AsksOnceAboutASharedVolume(t *testing.T) {
 		if strings.Contains(string(body), "VOLUME_SHARED:data") {
 			answer = `{"errors":[{"message":"the risk was accepted","extensions":{"code":"NOT_FOUND"}}]}`
 		} else if strings.Contains(string(body), "mutation") {
-			answer = `{"errors":[{"extensions":{"code":"CONFLICT","risks":[{"risk":"VOLUME_SHARED:data",` + warning + `}]}}]}`
+			risk := `{"risk":"VOLUME_SHARED:data",` + warning + `}`
+			answer = `{"errors":[{"extensions":{"code":"CONFLICT","risks":[` + risk + `]}}]}`
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, answer)
@@ -65,7 +66,8 @@ func TestInstance_AsksOnceAboutASharedVolume(t *testing.T) {
 		m.muster(exit.Conflict, line, "the data of ann", "--acknowledge VOLUME_SHARED:data")
 		m.muster(exit.Conflict, line+" --yes", "--acknowledge VOLUME_SHARED:data")
 		m.muster(exit.NotFound, line+" --acknowledge VOLUME_SHARED:data", "the risk was accepted")
-		m.answering("y\nn", exit.NotFound, line, "the data of ann", "the risk was accepted") // a second question gets a no
+		// A second question would get the no.
+		m.answering("y\nn", exit.NotFound, line, "the data of ann", "the risk was accepted")
 	}
 }
 

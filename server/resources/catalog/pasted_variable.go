@@ -10,12 +10,13 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// The variables of a pasted Compose file are stored with its version, and the removal of a project deletes all versions.
-// But the project's volumes and backups may stay, and a variable may be the only copy of their password. So the removal
-// keeps the pasted variables beside the project's other variables, with the mark IsPasted. They stay until the next
-// pasted version takes them over, or until a user removes them.
+// The variables of a pasted Compose file are stored with its version, and the removal of a project deletes all
+// versions. But the project's volumes and backups may stay, and a variable may be the only copy of their password. So
+// the removal keeps the pasted variables beside the project's other variables, with the mark IsPasted. They stay until
+// the next pasted version takes them over, or until a user removes them.
 //
-// The mark is needed because a file can use a pasted variable in any key, such as image, but the others only as secrets.
+// The mark is needed because a file can use a pasted variable in any key, such as image, but it can use the others
+// only as secrets.
 
 // KeepPastedVariables stores the variables of a version that is about to be deleted. It leaves out those for which the
 // project has an encrypted variable, because that overrides them.

@@ -145,7 +145,7 @@ type consentField struct {
 	question string
 }
 
-// sendWithField sends a request without consent first, because only the server's refusal shows that a question is needed.
+// sendWithField sends a request without consent first, because only a refusal shows that a question is needed.
 func (c *Consent) sendWithField(ctx context.Context, field consentField, send func(bool) error) error {
 	err := send(false)
 	refusal, isKnown := errors.AsType[*model.Error](err)

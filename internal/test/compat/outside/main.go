@@ -40,7 +40,8 @@ func launch(ctx context.Context, c *client.Client) error {
 	instance, err := c.LaunchInstance(ctx, model.LaunchInstanceInput{
 		Type: model.Nano, Name: "web", Command: []string{"httpd"}, Labels: model.Map{"app": "web"}, RequestID: "web-1",
 	})
-	for _, risk := range model.RisksOf(err) {
+	var risk model.Warning
+	for _, risk = range model.RisksOf(err) {
 		fmt.Println(risk.Risk, risk.Message, risk.Avoid)
 		ctx = client.WithAcknowledge(ctx, risk.Risk)
 	}

@@ -51,10 +51,21 @@ func usesShared(c *cobra.Command, flag string) bool {
 	if c.Name() == "help" { // added by cobra
 		return false
 	}
+	if flag == "acknowledge" && onlyReads(c) {
+		return false
+	}
 	if only, ok := c.Annotations[usesOnlyKey]; ok {
 		return slices.Contains(strings.Fields(only), flag)
 	}
 	return !slices.Contains(strings.Fields(c.Annotations[ignoresKey]), flag)
+}
+
+// onlyReads reports whether the name of a command says that it changes nothing, and so causes no risk. This only
+// shortens the help: such a command accepts --acknowledge too.
+func onlyReads(c *cobra.Command) bool {
+	const names = `list ls ps show history logs top watch why health status query audit whoami uptime render prometheus
+		jobs list-backups logins nodes images config port`
+	return slices.Contains(strings.Fields(names), c.Name())
 }
 
 // DeclareSharedFlags declares the flags that every command accepts.

@@ -1,6 +1,8 @@
 package graph_test
 
 import (
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// riskyMutations has a request for each mutation that can cause a risk. CONSENT stands for the field acknowledge.
-func riskyMutations() map[string]string {
+// mutationsWithConsent has a request for each mutation whose input has acknowledge. CONSENT stands for that field.
+func mutationsWithConsent() map[string]string {
 	const (
 		project = `{name: "shop", apps: [{app: {name: "web", command: ["serve"]}}], CONSENT}`
 		compose = `{name: "shop", file: "services: {web: {image: minimal, command: serve}}", CONSENT}`
@@ -40,54 +42,13 @@ func riskyMutations() map[string]string {
 	}
 }
 
-// harmlessMutations lists the other mutations, by the reason why they cause no risk.
-func harmlessMutations() map[string]string {
-	return map[string]string{
-		"it is the report of an agent or of a check": `registerNode heartbeat reportInstances joinNode
-			answerAgentRequest reportPaths reportDirectory reportIngress renewCertificate reportCheck`,
-		"it changes no mount, writer or domain of an app": `cordonNode uncordonNode labelNode labelInstance verifyFeed
-			releaseBrake addAlertTarget testAlertTarget silenceAlerts restartApp startApp pauseRollout resumeRollout
-			startProject restartProject setProjectVariables pullImage loginRegistry createVolume
-			setUpBackups backUpVolume backUpProject backUpInstance verifyVolumeBackup scanVolumeBackups setSecret
-			enableEncryption addHostCertificate renewHostCertificate createAccessKey createJoinToken createSignIn
-			startInstance restartInstance startService restartService`,
-		"its name says what ends, opens or is replaced": `stopInstance terminateInstance stopService removeService
-			register deregister registerService updateService removeAlertTarget removeServer stopApp
-			stopProject cancelJob removeJob closeProject openProject allowProject isolateProject setForwarding
-			cancelProjectMove cancelRehearsal unfollowProject removeImage pruneImages logoutRegistry importVolume
-			acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups pruneBackups setVolumeBackupTarget
-			setVolumeBackupKey revealVolumeBackupKey removeSecret removeHostCertificate setConsoleHost grantAccessKey
-			revokeAccessKey rotateAccessKey revokeJoinToken rotateCertificateAuthority`,
-		"instances, jobs and one-offs mount the volume of an app to work on its data, and get a warning": `deployService
-			adoptInstance launchOneOff createJob runJob`,
-		"it moves or copies workloads together with their data": `drainNode moveInstance moveProject cloneInstance
-			copyProject`,
-		"it restores data on request, and has a confirmation of its own": `recoverNode recoverInstance recoverApp
-			recoverProject restoreInstance restoreVolume retryRecovery`,
-		"the automatic update that it starts stops at any risk": `followProject checkProjectTags`,
-	}
-}
-
-// Whoever adds a mutation has to decide whether it can cause a risk. Exactly the risky ones take acknowledge.
-func TestRisks_EveryMutationIsRiskyOrHarmless(t *testing.T) {
+// The other tests of this file cover exactly the mutations whose input has the field acknowledge.
+func TestRisks_EveryInputWithConsentHasARequest(t *testing.T) {
 	schema := graph.NewSchema(nil).Schema()
-	var harmless []string
-	for _, names := range harmlessMutations() {
-		harmless = append(harmless, strings.Fields(names)...)
-	}
-
 	for _, mutation := range schema.Mutation.Fields {
-		_, isRisky := riskyMutations()[mutation.Name]
-		if isRisky == slices.Contains(harmless, mutation.Name) {
-			t.Errorf("%s must be either in riskyMutations or in harmlessMutations", mutation.Name)
-		}
-		if got := takesAcknowledge(schema, mutation); got != isRisky {
-			t.Errorf("%s takes acknowledge: %t, want %t", mutation.Name, got, isRisky)
-		}
-	}
-	for _, name := range harmless {
-		if schema.Mutation.Fields.ForName(name) == nil {
-			t.Errorf("harmlessMutations lists %s, which the schema lacks", name)
+		_, hasRequest := mutationsWithConsent()[mutation.Name]
+		if got := takesAcknowledge(schema, mutation); got != hasRequest {
+			t.Errorf("%s takes acknowledge: %t, want %t", mutation.Name, got, hasRequest)
 		}
 	}
 }
@@ -111,7 +72,7 @@ func TestRisks_AnUnknownCodeIsInvalid(t *testing.T) {
 	registerNodeForProjects(t, api)
 	api.mustMutate(t, `deployApp(input: {name: "web", command: ["serve"]})`)
 	api.mustMutate(t, `applyProject(input: {name: "shop", apps: [{app: {name: "web", command: ["serve"]}}]})`)
-	for name, input := range riskyMutations() {
+	for name, input := range mutationsWithConsent() {
 		t.Run(name, func(t *testing.T) {
 			input := strings.Replace(input, "CONSENT", `acknowledge: ["VOLUME_SHAERD"]`, 1)
 
@@ -147,6 +108,33 @@ volumes: {rows: {}, logs: {}}`
 	wantEqual(t, "the risks", []string{"VOLUME_SHARED:shop.logs", "VOLUME_SHARED:shop.rows"}, risksIn(apply()))
 	wantEqual(t, "the remaining risks", []string{"VOLUME_SHARED:shop.logs"}, risksIn(apply("VOLUME_SHARED:shop.rows")))
 	wantEqual(t, "the errors with the bare code", 0, len(apply("VOLUME_SHARED").Errors))
+}
+
+// The extensions of a request accept the risks of every mutation, whether or not its input has the field acknowledge.
+func TestRisks_ConsentInTheExtensions(t *testing.T) {
+	api := newAPI(t)
+	registerNodeForProjects(t, api)
+	const rows = `volumes: [{name: "rows", path: "/rows"}]`
+	api.mustMutate(t, `launchInstance(input: {type: NANO, `+rows+`})`)
+	send := func(mutation, acknowledge string) (got answer) {
+		body := fmt.Sprintf(`{"query": %q, "extensions": {"acknowledge": %s}}`,
+			"mutation { "+mutation+" { __typename } }", acknowledge)
+		noError(t, json.Unmarshal(api.post(t, body).Body.Bytes(), &got))
+		return got
+	}
+
+	const deployment = `deployService(input: {name: "db", type: NANO, command: ["serve"], ` + rows + `})`
+	wantErrorCode(t, send(deployment, `null`), model.Conflict)
+	wantErrorCode(t, send(deployment, `["VOLUME_SHARED:other"]`), model.Conflict)
+	for _, invalid := range []string{`"VOLUME_SHARED"`, `["VOLUME_SHARED", 1]`, `["VOLUME_SHAERD"]`} {
+		wantErrorCode(t, send(deployment, invalid), model.Invalid)
+	}
+	wantEqual(t, "the errors with the consent", 0, len(send(deployment, `["VOLUME_SHARED:rows"]`).Errors))
+
+	// The area of this mutation finds the risk itself.
+	const removal = `removeNode(input: {id: "n1"})`
+	wantErrorCode(t, send(removal, `[]`), model.Conflict)
+	wantEqual(t, "the errors of the removal", 0, len(send(removal, `["NODE_IN_USE:n1"]`).Errors))
 }
 
 // registerNodeForProjects registers the node n1, whose agent has all features.

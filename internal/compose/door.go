@@ -28,7 +28,7 @@ func (p *Project) OpensMoreThan(other *Project) (apps []string) {
 
 func hasSameGuards(a, b model.HostInput) bool {
 	guards := func(h model.HostInput) []any {
-		return []any{h.Host, h.Port, h.Logins, h.AllowFrom, h.ForwardAuth, h.AllowHTTP, h.Waive}
+		return []any{h.Host, h.Port, h.Logins, h.AllowFrom, h.ForwardAuth, h.AllowHTTP, h.Waive, h.Public}
 	}
 	return reflect.DeepEqual(guards(a), guards(b))
 }

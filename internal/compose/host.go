@@ -38,6 +38,7 @@ func (s *Service) translateHost(entry any) {
 		"allow_http":   &h.AllowHTTP,
 		"logins":       &h.Logins,
 		"allow_from":   &h.AllowFrom,
+		"public":       &h.Public,
 		"headers":      &h.Headers,
 		"redirects":    &h.Redirects,
 		"rate_limit":   &h.RateLimit,
@@ -145,6 +146,9 @@ func checkHostSettings(h model.HostInput) error {
 		if _, _, err := net.ParseCIDR(text); err != nil && net.ParseIP(text) == nil {
 			return errors.New("allow_from takes IP addresses and networks, such as 192.0.2.0/24")
 		}
+	}
+	if orZero(h.Public) && h.IsRestricted() {
+		return errors.New("public excludes logins, allow_from and forward_auth; remove one of them")
 	}
 	protocols := []model.HostProtocol{"", model.HostHTTP, model.HostH2C, model.HostHTTPS}
 	if !slices.Contains(protocols, orZero(h.Protocol)) {

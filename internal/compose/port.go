@@ -87,7 +87,7 @@ func joinRanges(ports []model.PortMapping) (joined []model.PortMapping) {
 
 func continuesRange(before, m model.PortMapping) bool {
 	return before.Port != 0 && m.Port == before.Port+before.Size() && m.Target == before.Target+before.Size() &&
-		m.Protocol == before.Protocol && m.Address == before.Address
+		m.Protocol == before.Protocol && m.Address == before.Address && m.Public == before.Public
 }
 
 func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapping, ok bool) {
@@ -115,11 +115,14 @@ func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapp
 		s.note(at, "unlike under Docker, other projects on its machine reach this port too; to keep "+
 			"them out, remove it, and use muster forward")
 	}
+	var isPublic *bool
+	s.decodeKeys(at.To("x-muster"), given.Extensions["x-muster"], map[string]any{"public": &isPublic})
 	return model.PortMapping{
 		Port:     int(port),
 		Target:   int(given.Target),
 		Protocol: model.PortProtocol(strings.ToUpper(cmp.Or(given.Protocol, "tcp"))),
 		Address:  given.HostIP,
+		Public:   orZero(isPublic),
 	}, true
 }
 

@@ -97,6 +97,7 @@ func (c *consoleSite) createShop(b *tab) {
 	b.activate("Show the plan")
 	b.shows(".modal", "The app is created", "shop.internal", "line 2: the quotes are part of the value")
 	b.activate("Deploy")
+	b.acceptRisk("is also forwarded, without the logins")
 	b.shows(state("Running"))
 	b.shows(".app-links a", "shop.internal")
 	c.awaitShop("build one")

@@ -27,8 +27,9 @@ func (j *journey) nameShop() {
 
 // guardShop puts a path of the shop behind an authentication that is not deployed yet, and limits its rate.
 func (j *journey) guardShop(root string) {
-	says(j.t, j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,forward-auth=http://sso:9091/check"),
-		"is also forwarded, without the forward-auth")
+	guard := []string{"deploy", j.shop.web, "--host", "shop.internal/admin,forward-auth=http://sso:9091/check"}
+	j.refused("is also forwarded, without the forward-auth", guard...)
+	j.muster(append(guard, "--acknowledge", "PATH_OPENED")...)
 	says(j.t, j.muster("why", "https://shop.internal/admin"), "sso, which does not exist")
 	awaitStatus := func(status string) {
 		until(j.t, "/ADMIN answers "+status, func() bool {

@@ -29,7 +29,7 @@ func (j *journey) keepDumps() {
 	}
 	j.muster(create("shop/dump")...)
 	j.muster("job", "run", "shop/dump")
-	j.refused("belongs to the job shop/dump", create("blog/dump")...)
+	j.refused("in the volume dumps as job:shop/dump", create("blog/dump")...)
 	until(j.t, "only the job keeps the volume", func() bool {
 		out, _ := j.try("volume", "remove", "dumps")
 		return strings.Contains(out, "used by the job shop/dump")

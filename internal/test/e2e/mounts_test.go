@@ -91,7 +91,7 @@ func TestMounts(t *testing.T) {
 		return append([]string{"service", "deploy", name, "--type", "NANO", "--wait"}, more...)
 	}
 	for flag, want := range map[string]string{
-		"--volume=data:/x:subpath=out/new": `"out" is a symbolic link`,
+		"--volume=data:/x:shared,subpath=out/new": `"out" is a symbolic link`,
 		"--mount-file=" + conf + ":/etc":   "append the name of the file",
 	} {
 		said, _ := g.net.command(hostServer, service(flag[2:7], "--image", "app", flag)...).CombinedOutput()
@@ -100,7 +100,7 @@ func TestMounts(t *testing.T) {
 	if count("/project/new") != 0 {
 		t.Error("a directory was created outside of the volume")
 	}
-	many := service("many", "--volume", "data:/log:subpath=var/logs/log")
+	many := service("many", "--volume", "data:/log:shared,subpath=var/logs/log")
 	for n := range model.MaxFileMounts {
 		many = append(many, "--mount-file", fmt.Sprintf("%s/project/password:/run/secrets/%d", g.dir, n))
 	}

@@ -36,6 +36,7 @@ type cluster struct {
 	diskFaults *diskFaults
 	changeLog  *changeLog
 	heartbeats *heartbeats
+	harms      harms
 
 	wall       atomic.Int64 // how far the wall clock was set off
 	portClosed atomic.Bool  // the server's own port does not answer
@@ -179,7 +180,9 @@ func (c *cluster) kill() {
 func (c *cluster) end(l *serverRun) error {
 	c.heartbeats.end()
 	l.cancel()
-	return errors.Join(<-l.ended, l.store.Close())
+	err := <-l.ended
+	c.judgeLastCommit()
+	return errors.Join(err, l.store.Close())
 }
 
 // copyData copies the database with its write-ahead log, and the lock file. The index beside them is

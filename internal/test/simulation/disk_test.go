@@ -133,7 +133,12 @@ func (d disk) Commit(ctx context.Context, b *model.Batch) error {
 		return errKilled
 	}
 	d.c.verifyNodeStatuses(d.l, b)
-	return d.Store.Commit(ctx, b)
+	d.c.judgeLastCommit()
+	if err := d.Store.Commit(ctx, b); err != nil {
+		return err
+	}
+	d.c.harms.awaitResult(d.l, b)
+	return nil
 }
 
 func (d disk) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {

@@ -54,7 +54,9 @@ type api struct {
 func (w *world) send(r request) verdict {
 	revoke := w.grant(r.project, r.permits)
 	revokeConsents := w.data.addConsents(r, w.volumesOf(r))
+	withdrawAcceptance := w.harms.acceptRisksOf(r)
 	repeated, err := w.retry(r)
+	withdrawAcceptance()
 	w.note("%s: %v", r.mutation, err)
 	switch {
 	case err == nil:

@@ -59,8 +59,10 @@ func TestForgetNode_NeedsConsentUntilTheNodeIsPruned(t *testing.T) {
 			launch.NodeID = &id
 			server.Report(t, node, 1, map[model.InstanceID]model.InstanceStatus{server.Launch(t, launch).ID: model.Running})
 		}
+		server.JoinWith(t, "with-data", 512, []string{"rows"})
 		// Most nodes stay alive, because the server prunes nothing while it may be cut off itself.
 		living := []*model.Node{server.Join(t, "a", 1, 512), server.Join(t, "b", 1, 512), server.Join(t, "c", 1, 512)}
+		living = append(living, server.Join(t, "d", 1, 512))
 		advance := func(span time.Duration) {
 			for range span / (5 * time.Second) {
 				time.Sleep(5 * time.Second)
@@ -82,6 +84,12 @@ func TestForgetNode_NeedsConsentUntilTheNodeIsPruned(t *testing.T) {
 		_, _, err = server.Fleet.RemoveNode(fixture.Ctx, "pruned")
 		fixture.WantText(t, err, "run muster node forget pruned")
 		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "pruned")
+		fixture.NoError(t, err)
+
+		// A pruned node may return with its volumes, even if nothing uses them.
+		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "with-data")
+		fixture.WantText(t, err, "the data in its volumes (rows)")
+		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "with-data", "NODE_IN_USE:with-data")
 		fixture.NoError(t, err)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -99,14 +100,17 @@ func storeFormer(v View, w *Writes, project string, ended []*model.Host, inputs 
 	return formerHosts.Put(w, formerKey(project), &formerHostList{ended}, seal(kept), reason)
 }
 
-// isDropped reports whether a host has lost its app, while muster up has deployed its project and that stays.
+// isDropped reports whether a host has lost its app, unless the removal of a whole Compose project remembers the host.
 func isDropped(v View, h *model.Host) bool {
 	if isLive(v, h) || isOfInstance(h) {
 		return false
 	}
 	v.Scope = state.Everything
+	if a := appstate.App(v, h.AppID); a != nil && a.Member == nil {
+		return true
+	}
 	applied := base.ValueOrZero(base.Projects.Get(v, strings.ToLower(projectOf(h)))).Applied
-	return applied != nil && applied.Status != model.ProjectRemoving && applied.Status != model.ProjectRemoved
+	return applied == nil || applied.Status != model.ProjectRemoving && applied.Status != model.ProjectRemoved
 }
 
 // droppedInputs returns the settings of the dropped hosts of a project, by key.
@@ -117,27 +121,41 @@ func droppedInputs(v View, project string) map[string]model.HostInput {
 	return all
 }
 
-// rememberIfRestricted calls recordDropped at the end of a mutation that deletes a host.
-func rememberIfRestricted(v View, w *Writes, h *model.Host) {
-	if h = unshielded(h); isRestricted(h) {
-		input := inputOf(v, h)
-		w.Then(func(v View, w *Writes) error { return recordDropped(v, w, h, input) })
-	}
+// rememberDropped is for a mutation that deletes a host with its app. If the host is added again, it inherits its
+// restrictions.
+func rememberDropped(v View, w *Writes, h *model.Host) {
+	input := inputOf(v, h)
+	w.Then(func(v View, w *Writes) error { return recordDeleted(v, w, unshielded(h), &input) })
 }
 
-// recordDropped stores the restrictions of a deleted host for the day on which it is added again. A path that a wider
-// host serves now has been opened already.
-func recordDropped(v View, w *Writes, h *model.Host, input model.HostInput) error {
+// rememberRemoved is for a mutation that takes a host from an app which stays. The passwords are forgotten, but adding
+// the host again without its restrictions is a risk.
+func rememberRemoved(w *Writes, h *model.Host) {
+	w.Then(func(v View, w *Writes) error { return recordDeleted(v, w, unshielded(h), nil) })
+}
+
+// maxFormerOfProject limits the former hosts that single deletions add to a project.
+const maxFormerOfProject = 500
+
+// recordDeleted stores the restrictions of a deleted host for the day on which it is added again, or forgets earlier
+// ones if the host has none. A path that a wider host serves now has been opened already. input may be nil.
+func recordDeleted(v View, w *Writes, h *model.Host, input *model.HostInput) error {
 	key, project := keyOf(h), projectOf(h)
-	if isOfProject(RoutesOf(v, []string{key}).find(key), project) {
-		return nil
-	}
 	ended := slices.DeleteFunc(slices.Clone(formerHostsOf(v, project)), func(old *model.Host) bool {
 		return keyOf(old) == key
 	})
 	inputs := droppedInputs(v, project)
-	inputs[key] = input
-	return storeFormer(v, w, project, append(ended, asFormer(h)), inputs)
+	delete(inputs, key)
+	if isRestricted(h) && !isOfProject(RoutesOf(v, []string{key}).find(key), project) {
+		ended = append(ended[max(0, len(ended)+1-maxFormerOfProject):], asFormer(h))
+		if input != nil {
+			inputs[key] = *input
+		}
+	}
+	if len(ended) == 0 {
+		ended = nil
+	}
+	return storeFormer(v, w, project, ended, inputs)
 }
 
 // The restricted hosts that instances have lost are stored like the former hosts of a project, without passwords.

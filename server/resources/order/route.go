@@ -70,6 +70,7 @@ func (r Route) tightened(wanted Route) Route {
 	if keepsOwn := wanted.IsCopy && r.LimitsNetworks(); wanted.LimitsNetworks() && !keepsOwn {
 		r.AllowFrom = wanted.AllowFrom
 	}
+	r.Public = r.Public && wanted.Public
 	return r
 }
 
@@ -81,6 +82,7 @@ func (r Route) withLoginOf(other Route) Route {
 // withRestrictionsOf returns the route with the restrictions of other in place of its own.
 func (r Route) withRestrictionsOf(other Route) Route {
 	r.Users, r.Passwords, r.AllowFrom = other.Users, other.Passwords, other.AllowFrom
+	r.Public = r.Public && other.Public
 	if r.ForwardAuth != other.ForwardAuth {
 		r = r.withLoginOf(other)
 	}
@@ -104,7 +106,7 @@ func (r Route) hasRestrictionsOf(other Route) bool {
 func (r Route) HasSettingsOf(other Route) bool {
 	settings := func(h model.Host) model.Host {
 		h.Users, h.AllowFrom, h.ForwardAuth, h.Withheld, h.Waived = nil, nil, "", nil, nil
-		h.Pinned, h.Targets = false, nil
+		h.Pinned, h.Public, h.Targets = false, false, nil
 		h.Headers, h.Redirects = slices.Concat(h.Headers), slices.Concat(h.Redirects) // nil if they are empty
 		h.AuthHeaders = slices.Concat(h.AuthHeaders)
 		return h

@@ -197,6 +197,11 @@ func releaseFields(r *client.Release) []string {
 		m.Shared = slices.Contains(r.SharedVolumes, m.Name)
 		volumes[i] = m.FlagValue()
 	}
+	ports := slices.Clone(s.Ports)
+	for i, m := range ports {
+		m.Public = true
+		ports[i].Public = slices.Contains(r.PublicPorts, m)
+	}
 	return append([]string{
 		"image", s.Image, "image digest", r.ImageDigest, "files from", s.DeployURL,
 		"command", output.QuoteCommand(s.Command),
@@ -209,7 +214,7 @@ func releaseFields(r *client.Release) []string {
 		"capabilities", strings.Join(s.Capabilities, ", "),
 		"labels", output.FormatPairs(*cmp.Or(s.Labels, &model.Map{})), "node", *cmp.Or(s.NodeID, new("")),
 		"node selector", output.FormatPairs(*cmp.Or(s.NodeSelector, &model.Map{})), "placement", placementText(r),
-		"port", output.FormatPositive(s.Port), "publish", spec.FormatPorts(s.Ports),
+		"port", output.FormatPositive(s.Port), "publish", spec.FormatPorts(ports),
 		"checks", strings.Join(checks, ", "),
 		"restart", service.FormatRestart(&client.Service{Restart: s.Restart}),
 		"registers", service.FormatRegistrations(s.RegisterWhenStable),

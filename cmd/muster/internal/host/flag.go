@@ -79,6 +79,7 @@ func parseSettings(h *model.HostInput, text string) error {
 		{Name: "allow-http", Set: optional(&h.AllowHTTP, flagvalue.SwitchKey)},
 		{Name: "allow-from", Set: needsValue("an IP address, a network")},
 		{Name: "logins", Set: func(file string) error { return readLogins(h, file) }},
+		{Name: "public", Set: optional(&h.Public, orNone(flagvalue.SwitchKey))},
 		{Name: "header", Set: needsValue("'NAME: VALUE'")},
 		{Name: "redirect", Set: needsValue("'PATTERN TARGET'")},
 		{Name: "rate-limit", Set: optional(&h.RateLimit, guardKey)},
@@ -95,7 +96,14 @@ func parseSettings(h *model.HostInput, text string) error {
 			*text = ""
 		}
 	}
-	return err
+	if err != nil || h.Public == nil || !*h.Public {
+		return err
+	}
+	if h.IsRestricted() {
+		return exit.UsageError("--host %s: public excludes logins, allow-from and forward-auth", h.Host)
+	}
+	*h = h.WithoutRestrictions()
+	return nil
 }
 
 func needsValue(form string) func(string) error {

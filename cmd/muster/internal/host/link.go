@@ -77,6 +77,7 @@ func formatSettings(h model.Host) string {
 	add(h.AllowHTTP, "allow-http")
 	add(len(h.AllowFrom) > 0, "allow-from="+strings.Join(h.AllowFrom, " "))
 	add(len(h.Users) > 0, "logins="+strings.Join(h.Users, " "))
+	add(h.Public, "public")
 	add(len(h.Headers) > 0, output.FormatCount(len(h.Headers), "header"))
 	add(len(h.Redirects) > 0, output.FormatCount(len(h.Redirects), "redirect"))
 	add(h.RateLimit != "", "rate-limit="+h.RateLimit)

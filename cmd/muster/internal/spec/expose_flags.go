@@ -41,7 +41,8 @@ func (x *ExposeFlags) DeclareSettings(f *pflag.FlagSet) {
 	}, "port", "`PORT` on which the service listens, or none")
 	f.StringArrayVarP(&x.publish, "publish", "p", nil,
 		"`PORT` of the node to forward to the service, as [ADDRESS:]PORT[:TARGET][/udp], such as 80:8080; PORT is a "+
-			"number, a range, or any for a free one; none: no port; may be repeated")
+			"number, a range, or any for a free one; :public at the end declares that everybody may use it; "+
+			"none: no port; may be repeated")
 	f.StringArrayVar(&x.Checks, "check", nil, "health check, `KEY=VALUE,…`, such as kind=http,path=/health; may be repeated")
 	f.StringArrayVar(&x.Entries, "register", nil,
 		"entry in the discovery feed while the service is healthy, `KEY=VALUE,…`, such as cluster=main,protocol=http; "+

@@ -58,11 +58,12 @@ func (x *ExposeFlags) ApplyPorts(single **model.Published, list *[]model.PortMap
 }
 
 // isPlain reports whether model.Published can hold a mapping.
-func isPlain(m model.PortMapping) bool { return m.Target == 0 && m.Size() == 1 }
+func isPlain(m model.PortMapping) bool { return m.Target == 0 && m.Size() == 1 && !m.Public }
 
-// parsePortMapping parses [ADDRESS:]PORTS[:TARGETS][/PROTOCOL]. PORTS may be any or empty for free ones.
+// parsePortMapping parses [ADDRESS:]PORTS[:TARGETS][/PROTOCOL][:public]. PORTS may be any or empty for free ones.
 func parsePortMapping(text string) (m model.PortMapping, err error) {
-	numbers, protocol, hasProtocol := strings.Cut(strings.TrimSpace(text), "/")
+	text, m.Public = strings.CutSuffix(strings.TrimSpace(text), ":public")
+	numbers, protocol, hasProtocol := strings.Cut(text, "/")
 	m.Protocol = model.TCP
 	if hasProtocol {
 		var ok bool
@@ -121,7 +122,7 @@ func readFilePublished(text string) (model.Published, error) {
 	m, err := parsePortMapping(text)
 	if err != nil || text == "" || !isPlain(m) {
 		return model.Published{}, errors.New("use a port of the node such as 30080 or 30053/udp, or any for a free " +
-			"one; for targets and ranges write ports: [80:8080]")
+			"one; for targets, ranges and public ports write ports: [80:8080]")
 	}
 	return m.Published(), nil
 }

@@ -68,9 +68,9 @@ func TestUp_InPlaceStaysOnItsData(t *testing.T) {
 	c := newCluster(t, 2)
 	c.enter("shop", strings.Replace(withData, `, "cache:/cache"`, "", 1))
 	c.muster(exit.OK, "up --in-place"+wait)
-	c.muster(exit.Conflict, "up -p two --in-place --yes", "needs --acknowledge PATH_IN_USE", "project shop writes to ./data")
-	c.muster(exit.Conflict, "up -p two --yes", "needs --acknowledge PATH_IN_USE")
-	c.muster(exit.OK, "up -p two --in-place --acknowledge PATH_IN_USE")
+	c.muster(exit.Conflict, "up -p two --in-place --yes", "VOLUME_SHARED", "as shop/db", "not PATH_IN_USE")
+	c.muster(exit.Conflict, "up -p two --yes", "needs --acknowledge PATH_IN_USE", "project shop writes to ./data")
+	c.muster(exit.OK, "up -p two --in-place --acknowledge VOLUME_SHARED")
 	c.muster(exit.OK, "up -p two", "no changes")
 	c.muster(exit.OK, "down -p two")
 

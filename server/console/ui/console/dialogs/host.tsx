@@ -58,21 +58,19 @@ const fieldsOf = (host: Host | undefined, isOfInstance: boolean): Record<string,
   }),
   logins,
   waive: flag(`Serve it without ${host?.withheld.join(', ')}`),
-  isPublic: flag('Public, even if another domain restricts these pages'),
 });
 
 const valuesOf = (host: Edited): Values =>
   host.users ? { ...valuesOfHost(host as Host), logins: host.users.map((user) => ({ user })) } : {};
 
-function inputOf({ logins, waive, isPublic, ...changes }: Values, present: Edited): api.HostInput {
+function inputOf({ logins, waive, ...changes }: Values, present: Edited): api.HostInput {
   // The server keeps the password of a user that comes without one.
   const lines = (logins as { user: string; password?: string }[] | undefined)?.map(({ user, password }) =>
     password ? `${user}:${password}` : user,
   );
   return {
-    ...(isPublic ? { allowFrom: [] } : {}),
     ...hostInput(present.name ? present.name + present.path : (changes.host as string), changes),
-    logins: lines ?? (isPublic ? [] : undefined),
+    logins: lines,
     waive: waive ? [...present.withheld!, ...present.waived!] : undefined,
     ifVersion: present.settingsVersion,
   };
@@ -127,8 +125,7 @@ export function HostDialog({ host, project, app, instanceId: given }: HostDialog
       <Advanced open={Boolean(host)}>
         <Controls form={form} names={['protocol', 'redirectTo', 'rateLimit', 'rateBurst', 'headers', 'redirects']} />
         {!instanceId && <Controls form={form} names={['forwardAuth', 'authHeaders', 'requestGrace', 'sticky']} />}
-        <Controls form={form} names={['stripPath', 'allowHttp', 'noCompression']} />
-        {instanceId && !host && <Controls form={form} names={['isPublic']} />}
+        <Controls form={form} names={['stripPath', 'allowHttp', 'noCompression', 'public']} />
         {host && host.withheld.length > 0 && <Controls form={form} names={['waive']} />}
       </Advanced>
     </Ask>

@@ -36,6 +36,7 @@ export const host: Fields<api.HostInput, 'untranslated' | 'waive' | 'ifVersion'>
   logins: lines('Logins', 'No login', { rare: true, hint: 'One USER:PASSWORD per line.' }),
   allowFrom: lines('Allowed networks', 'All', { rare: true, hint: 'One address or network per line.' }),
   forwardAuth: text('Forward authentication', 'None', { rare: true, hint: 'Such as http://auth:9091/check.' }),
+  public: flag('Public: end its restrictions, and let everybody reach it', rare),
   authHeaders: lines('Identity headers', 'None', { rare: true, hint: 'One name per line, such as Remote-User.' }),
   rateLimit: text('Rate limit', 'No limit', { rare: true, hint: 'For each client, such as 100/1m.' }),
   rateBurst: number('Requests at once', 'Those of one period', rare),
@@ -55,6 +56,7 @@ export const port: Fields<api.PortMappingInput> = {
   protocol: choice('Protocol', { '': 'TCP', UDP: 'UDP' }),
   count: number('Consecutive ports', '1', rare),
   address: text('Address of the node', 'As the node is set up', rare),
+  public: flag('Public, even if a domain restricts these pages', rare),
 };
 
 export const volume: Fields<api.VolumeMountInput> = {

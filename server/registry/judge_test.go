@@ -9,8 +9,35 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
+
+// Judging makes the committer copy the tables that a request changes, which the frequent requests must not pay for.
+func TestJudges_SkipRegistrationsAndPlainLaunches(t *testing.T) {
+	w := fixture.Open(t, fixture.Setup{})
+	w.NewChecker = func(model.ExternalChecks) model.ExternalChecker { panic("no service has a check") }
+	w.Join(t, "n1", 4, 4096)
+	var judged atomic.Int64
+	w.SetJudges(func(base.Comparison) []base.Finding {
+		judged.Add(1)
+		return nil
+	})
+
+	instance := w.Launch(t, fixture.Launch(model.Nano))
+	for _, in := range []model.RegisterServiceInput{
+		{Name: "external", Address: "192.0.2.1", Port: 80},
+		{Name: "inside", InstanceID: instance.ID, Port: 80},
+	} {
+		fixture.NoError(t, fixture.ErrOf3(w.RegisterService(fixture.Ctx, in)))
+	}
+	fixture.Equal(t, "the judged requests", 0, judged.Load())
+
+	withVolume := fixture.Launch(model.Nano)
+	withVolume.Volumes = []model.VolumeMount{{Name: "rows", Path: "/data"}}
+	w.Launch(t, withVolume)
+	fixture.Equal(t, "the judged requests after a launch with a volume", 1, judged.Load())
+}
 
 // BenchmarkJudge has the frequent requests, which must not pay for the judges of risks. 32 callers share the commits.
 func BenchmarkJudge(b *testing.B) {

@@ -1,0 +1,177 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/appstate"
+)
+
+// judgePorts finds the ports of an owner that more machines can reach. That is a risk if somebody had narrowed or
+// closed the port, or if the port replaces restricted hosts. Any other new port of an app gets a warning.
+func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
+	site := desiredSite(after, ownerOf(after, id))
+	if len(site.ports) == 0 {
+		return nil
+	}
+	present, earlier := presentSite(before, ownerOf(before, id)), replacedPorts(before, id)
+	var public []model.PortMapping
+	for _, m := range site.ports {
+		had, has := present.reachOf(m), reachAt(m.Address)
+		if m.Public || has <= had || !isOpenToOthers(after, m) {
+			continue
+		}
+		wasNarrowed := had != notForwarded || earlier.reachOf(m) >= has
+		replacesGuards := present.isGuarded(before, m.Target) && !site.isGuarded(after, m.Target) // or it is a bypass
+		switch {
+		case wasNarrowed, replacesGuards:
+			found = append(found, base.Finding{Warning: site.warnOfWiderPort(m), App: id})
+		case m.Address == "" && site.owner.app != nil:
+			public = append(public, m)
+		}
+	}
+	if public != nil {
+		found = append(found, base.Finding{Warning: warnOfPublicPorts(site.owner, public), App: id})
+	}
+	return found
+}
+
+// desiredSite returns an owner with the ports that it is to publish.
+func desiredSite(v View, o owner) Site {
+	if o.app == nil || !o.isLive {
+		return presentSite(v, o)
+	}
+	release := appstate.Release(v, o.id, cmp.Or(o.app.TargetRelease, o.app.LatestRelease))
+	site := Site{owner: o, defaultPort: release.Spec.Port}
+	site.addPorts(release.Ports(), release.Spec.Port)
+	return site
+}
+
+// replacedPorts returns the ports of the retained releases that an app has run before its present one.
+func replacedPorts(v View, id model.AppID) (site Site) {
+	for _, release := range appstate.Releases(v, id) {
+		if release.Status == model.ReleaseReplaced {
+			site.addPorts(release.Ports(), release.Spec.Port)
+		}
+	}
+	return site
+}
+
+// isGuarded reports whether a port of a site has desired hosts, and only restricted ones.
+func (s *Site) isGuarded(v View, port int) bool {
+	t := touched{projects: []string{s.owner.project}, keys: keysOfOwner(v, s.owner.id)}
+	own := slices.DeleteFunc(t.desiredRoutes(v).servingHosts(), func(h *model.Host) bool {
+		return h.AppID != s.owner.id || cmp.Or(h.Port, s.defaultPort) != port
+	})
+	return len(own) > 0 && !slices.ContainsFunc(own, admitsEverybody)
+}
+
+// reach says who can connect to a forwarded port.
+type reach int
+
+const (
+	notForwarded reach = iota
+	ownMachine
+	oneAddress
+	allAddresses
+)
+
+func reachAt(address string) reach {
+	switch {
+	case isAllAddresses(address):
+		return allAddresses
+	case strings.HasPrefix(address, "127."):
+		return ownMachine
+	}
+	return oneAddress
+}
+
+// reachOf returns the reach that a site gives to all targets of a mapping.
+func (s *Site) reachOf(m model.PortMapping) reach {
+	narrowest := allAddresses
+	for target := m.Target; target < m.Target+m.Size() && narrowest != notForwarded; target++ {
+		widest := notForwarded
+		for _, own := range s.ports {
+			if own.NodePort().Protocol == m.NodePort().Protocol && leadsTo(own, target) {
+				widest = max(widest, reachAt(own.Address))
+			}
+		}
+		narrowest = min(narrowest, widest)
+	}
+	return narrowest
+}
+
+// isOpenToOthers reports whether other machines reach a mapping. Without an address, that depends on the nodes.
+func isOpenToOthers(v View, m model.PortMapping) bool {
+	if m.Address == "" {
+		return HasPublicNode(v)
+	}
+	return reachAt(m.Address) > ownMachine
+}
+
+func (s *Site) isOpenToOthers(v View, port int) bool {
+	return slices.ContainsFunc(s.ports, func(m model.PortMapping) bool {
+		return publishes(m, port) && isOpenToOthers(v, m)
+	})
+}
+
+// portName is the subject of the risks about a port.
+func (o owner) portName(port int) string { return fmt.Sprintf("%s:%d", o.argument(), port) }
+
+func (s *Site) warnOfWiderPort(m model.PortMapping) model.Warning {
+	avoid, acknowledge := s.adviseOnPorts(func(own model.PortMapping) bool { return own == m })
+	return model.Warning{
+		Code:        model.WarnPathOpened,
+		Message:     fmt.Sprintf("%s is opened to more machines, as %s", s.describePort(m.Target), m),
+		Avoid:       avoid,
+		Acknowledge: acknowledge,
+	}.AsRisk(s.owner.portName(m.Target))
+}
+
+// adviseOnPorts returns the settings that close some ports of a site, and those that declare these ports public. The
+// flags list all ports of the site, because --publish replaces the whole list.
+func (s *Site) adviseOnPorts(isOpen func(model.PortMapping) bool) (avoid, acknowledge string) {
+	var closing, declaring, forFile []string
+	for _, m := range s.ports {
+		if m.Assigned {
+			m.Port = 0
+		}
+		closed, declared := m, m
+		if isOpen(m) {
+			closed.Address, closed.Public, declared.Public = "127.0.0.1", false, true
+			forFile = append(forFile, strings.Replace(closed.String(), ":any:", "::", 1))
+		}
+		closing = append(closing, "--publish "+closed.String())
+		declaring = append(declaring, "--publish "+declared.String())
+	}
+	if s.owner.app != nil && s.owner.app.Member != nil {
+		return fmt.Sprintf("forward it only at 127.0.0.1, as %s in the ports of %s, or not at all",
+				strings.Join(forFile, " and "), s.owner.app.Name),
+			"write that port in the long syntax, with x-muster: {public: true}"
+	}
+	command := "give the service "
+	if s.owner.app != nil {
+		command = "give muster deploy " + s.owner.name + " "
+	}
+	return "forward it only at 127.0.0.1, or not at all: " + command + strings.Join(closing, " "),
+		"declare the port public: " + command + strings.Join(declaring, " ")
+}
+
+func warnOfPublicPorts(o owner, ports []model.PortMapping) model.Warning {
+	var public, private []string
+	for _, m := range ports {
+		public = append(public, m.String())
+		m.Address = "127.0.0.1"
+		private = append(private, m.String())
+	}
+	return model.Warning{
+		Code: model.WarnPortPublic,
+		Message: fmt.Sprintf("%s forwards %s at all addresses of its machine, where a firewall's rules for incoming "+
+			"connections do not cover it", o.app.Name, strings.Join(public, ", ")),
+		Avoid: "forward " + strings.Join(private, ", ") + " instead; other apps need no forwarded port",
+	}
+}

@@ -1,0 +1,162 @@
+package hosts_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/resources/hosts"
+)
+
+func wantRisks(t *testing.T, err error, want ...string) {
+	t.Helper()
+	var got []string
+	for _, w := range model.RisksOf(err) {
+		got = append(got, w.Risk)
+	}
+	if err != nil && got == nil {
+		t.Fatal(err)
+	}
+	fixture.Equal(t, "the risks", want, got)
+}
+
+func hostOfWeb(f *fixture.IngressCluster) *model.Host {
+	return hosts.Of(f.View(), appstate.AppAt(f.View(), "web").ID)[0]
+}
+
+func withLogin(key string) model.HostInput { return model.HostInput{Host: key, Logins: []string{"ann:secret"}} }
+
+func declaredPublic(key string) model.HostInput { return model.HostInput{Host: key, Public: new(true)} }
+
+// webWithPort returns the app web, whose port 80 is forwarded from the port 8080 at an address.
+func webWithPort(address string, isPublic bool) model.DeployAppInput {
+	in := fixture.WebApp(1)
+	in.Runtime.Ports = []model.PortMapping{{Port: 8080, Target: 80, Address: address, Public: isPublic}}
+	return in
+}
+
+func TestJudge_AnEmptyListIsNoConsent(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+
+		_, err := f.TryHosts("web", model.HostInput{Host: "a.localhost", Logins: []string{}})
+
+		wantRisks(t, err, "PATH_OPENED:a.localhost")
+	})
+}
+
+func TestJudge_ADeclarationLastsUntilTheNextRestriction(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", declaredPublic("a.localhost"))))
+		fixture.Equal(t, "the users", []string{}, hostOfWeb(f).Users)
+		fixture.Equal(t, "public", true, hostOfWeb(f).Public)
+
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+		_, err := f.TryHosts("web", model.HostInput{Host: "a.localhost", Logins: []string{}})
+		wantRisks(t, err, "PATH_OPENED:a.localhost")
+	})
+}
+
+func TestJudge_APublicDomainDoesNotCoverItsRestrictedPath(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", declaredPublic("a.localhost"), withLogin(adminPath))))
+
+		_, err := f.Apps.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", RemoveHosts: []string{adminPath}})
+
+		wantRisks(t, err, "PATH_OPENED:"+adminPath)
+	})
+}
+
+func TestJudge_ANewPasswordAboveAPublicPath(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		f.GiveHost("web", "a.localhost")
+		f.GiveHost("api", "a.localhost/api")
+
+		_, err := f.TryHosts("web", withLogin("a.localhost"))
+
+		wantRisks(t, err, "PATH_OPENED:a.localhost/api")
+		f.Has(model.RisksOf(err)[0].Avoid, "muster deploy api --host a.localhost/api,logins=FILE")
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("api", declaredPublic("a.localhost/api"))))
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+	})
+}
+
+func TestJudge_ANewPasswordBesideAForwardedPort(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		in := webWithPort("", false)
+		in.Runtime.Ports = append(in.Runtime.Ports, model.PortMapping{Port: 2222, Target: 22})
+		f.MustDeploy(in)
+		in.Hosts = []model.HostInput{withLogin("a.localhost")}
+
+		_, err := f.Apps.DeployApp(fixture.Ctx, in)
+
+		wantRisks(t, err, "PATH_OPENED:web:80")
+		f.Has(model.RisksOf(err)[0].Avoid, "muster deploy web --publish 127.0.0.1:8080:80 --publish 2222:22")
+		in.Runtime.Ports[0].Public = true
+		fixture.Equal(t, "the release with the declaration", 1, f.MustDeploy(in).Release.Number)
+	})
+}
+
+func TestJudge_ARollbackOpensNoPortThatWasClosedSince(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		f.MustDeploy(webWithPort("", true))
+		f.RunUntil(model.AppRunning)
+		f.MustDeploy(webWithPort("127.0.0.1", false))
+		f.RunUntil(model.AppRunning)
+
+		_, err := f.Apps.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web"})
+		wantRisks(t, err, "PATH_OPENED:web:80")
+
+		_, err = f.Apps.DeployApp(fixture.Ctx, webWithPort("", false))
+		wantRisks(t, err, "PATH_OPENED:web:80")
+		f.MustDeploy(webWithPort("", true))
+	})
+}
+
+func TestJudge_ARemovedDomainDoesNotReturnWithoutItsLogin(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		removal := model.DeployAppInput{Name: "web", RemoveHosts: []string{"a.localhost"}}
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+		f.MustDeploy(removal)
+
+		_, err := f.TryHosts("web", model.HostInput{Host: "a.localhost"})
+		wantRisks(t, err, "PATH_OPENED:a.localhost")
+
+		// Once the domain has been public, its earlier login is forgotten.
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", declaredPublic("a.localhost"))))
+		f.MustDeploy(removal)
+		f.GiveHost("web", "a.localhost")
+	})
+}
+
+func TestJudge_ARemovedAppGetsItsDomainBackWithItsLogin(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))
+		logins := hosts.InputsOf(f.View(), hostOfWeb(f).AppID)[0].Logins
+		fixture.NoError(t, fixture.ErrOf3(f.RemoveApp(fixture.Ctx, "web")))
+		f.Wait(time.Minute)
+
+		// A file is the whole specification, so it inherits nothing.
+		file := fixture.WebApp(0)
+		file.Hosts, file.Replace = []model.HostInput{{Host: "a.localhost"}}, true
+		_, err := f.Apps.DeployApp(fixture.Ctx, file)
+		wantRisks(t, err, "PATH_OPENED:a.localhost")
+
+		f.GiveHost("web", "a.localhost")
+		got := hosts.InputsOf(f.View(), hostOfWeb(f).AppID)[0].Logins
+		fixture.Equal(t, "the logins with their hashes", strings.Join(logins, " "), strings.Join(got, " "))
+	})
+}

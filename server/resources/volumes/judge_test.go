@@ -1,0 +1,181 @@
+package volumes_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
+)
+
+// riskNames returns the risks for which a request was refused, or the text of any other error.
+func riskNames(err error) string {
+	var names []string
+	for _, w := range model.RisksOf(err) {
+		names = append(names, w.Risk)
+	}
+	if err != nil && names == nil {
+		return err.Error()
+	}
+	return strings.Join(names, " ")
+}
+
+func wantRisk(t *testing.T, err error, risk string) {
+	t.Helper()
+	if got := riskNames(err); !slices.Contains(strings.Fields(got), risk) {
+		t.Errorf("risks = %q, want %s among them", got, risk)
+	}
+}
+
+// waysToMount has each request that starts a program with a mount.
+func waysToMount() map[string]func(context.Context, *fixture.Server, model.VolumeMount) error {
+	return map[string]func(context.Context, *fixture.Server, model.VolumeMount) error{
+		"an app": func(ctx context.Context, s *fixture.Server, m model.VolumeMount) error {
+			in := fixture.WebApp(1)
+			in.Project, in.Volumes = "blog", []model.VolumeMount{m}
+			return fixture.ErrOf(s.Apps.DeployApp(ctx, in))
+		},
+		"an instance": func(ctx context.Context, s *fixture.Server, m model.VolumeMount) error {
+			in := fixture.Launch(model.Nano)
+			in.Volumes = []model.VolumeMount{m}
+			return fixture.ErrOf3(s.Fleet.LaunchInstance(ctx, in))
+		},
+		"a deployed service": func(ctx context.Context, s *fixture.Server, m model.VolumeMount) error {
+			in := model.DeployServiceInput{Name: "other", Type: new(model.Nano), Image: "minimal", Command: []string{"a"}}
+			in.Volumes = []model.VolumeMount{m}
+			return fixture.ErrOf3(s.Services.DeployService(ctx, in))
+		},
+		"a job of another project": func(ctx context.Context, s *fixture.Server, m model.VolumeMount) error {
+			job := model.JobSettings{Name: "reset", Project: "blog", Image: "minimal", Command: []string{"a"}}
+			job.Volumes = []model.VolumeMount{m}
+			return fixture.ErrOf3(s.Jobs.Create(ctx, model.CreateJobInput{Job: model.JobInput{JobSettings: job}}))
+		},
+		"a second project": func(ctx context.Context, s *fixture.Server, m model.VolumeMount) error {
+			in := fixture.ShopFile("db")
+			in.Name, in.Apps[0].App.Volumes = "staging", []model.VolumeMount{m}
+			return fixture.ErrOf3(s.Versions.Apply(ctx, in))
+		},
+	}
+}
+
+// withDatabase runs a test on a node on which the app shop/db writes to the volume rows and to /srv/db.
+func withDatabase(t *testing.T, test func(*testing.T, *fixture.Cluster)) {
+	fixture.WithCluster(t, nil, func(t *testing.T, f *fixture.Cluster) {
+		node := fixture.NodeInput("n1", 64, 8192)
+		node.Features, node.HostPaths = model.Features(), []string{"/srv", "/run"}
+		registered, err := f.NodeSync.RegisterNode(fixture.Ctx, node)
+		fixture.NoError(t, err)
+		f.Machines = append(f.Machines, registered.Node)
+		database := fixture.WebApp(1)
+		database.Project, database.Name = "shop", "db"
+		database.Volumes = []model.VolumeMount{
+			{Name: "rows", Path: "/rows"},
+			{HostPath: "/srv/db", Path: "/files"},
+			{HostPath: "/run/sockets", Path: "/sockets"},
+		}
+		f.MustDeploy(database)
+		f.Advance(15 * time.Second)
+		test(t, f)
+	})
+}
+
+func TestJudge_EveryWayToASecondWriterIsARisk(t *testing.T) {
+	t.Parallel()
+	for way, mount := range waysToMount() {
+		t.Run(way, func(t *testing.T) {
+			withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+				for _, m := range []model.VolumeMount{
+					{Name: "rows", Path: "/data"},
+					{HostPath: "/srv/db", Path: "/data"},
+					{HostPath: "/srv/db/base", Path: "/data"},
+					{HostPath: "/srv", Path: "/data"},
+				} {
+					err := mount(fixture.Ctx, f.Server, m)
+					fixture.Equal(t, "the risks of "+m.FlagValue(), "VOLUME_SHARED:"+m.Name+m.HostPath, riskNames(err))
+				}
+				fixture.NoError(t, mount(fixture.Ctx, f.Server, model.VolumeMount{Name: "rows", Path: "/data", Shared: true}))
+			})
+		})
+	}
+}
+
+func TestJudge_OtherFilesAndReadersAreNoRisk(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		for _, m := range []model.VolumeMount{
+			{Name: "rows", Path: "/data", ReadOnly: true},
+			{HostPath: "/srv", Path: "/data", ReadOnly: true},
+			{HostPath: "/srv/db2", Path: "/data"},
+			{HostPath: "/srv/d", Path: "/data"},
+			{HostPath: "/run/sockets", Path: "/data"},
+		} {
+			err := waysToMount()["an instance"](fixture.Ctx, f.Server, m)
+			fixture.Equal(t, "the risks of "+m.FlagValue(), "", riskNames(err))
+		}
+	})
+}
+
+// The old mount of an app does not cover the files that a wider mount adds.
+func TestJudge_AWiderMountIsANewWriter(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		deploy := waysToMount()["an app"]
+		fixture.NoError(t, deploy(fixture.Ctx, f.Server, model.VolumeMount{HostPath: "/srv/blog", Path: "/data"}))
+
+		err := deploy(fixture.Ctx, f.Server, model.VolumeMount{HostPath: "/srv", Path: "/data"})
+
+		wantRisk(t, err, "VOLUME_SHARED:/srv")
+	})
+}
+
+// The services of one file may share a volume, but that is no consent to join a writer outside the file.
+func TestJudge_AFileDoesNotShareTheVolumeOfAnInstance(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		s.Launch(t, naming("files"))
+
+		_, _, err := s.Versions.Apply(fixture.Ctx, fixture.ShopFile("web @files", "worker @files"))
+
+		wantRisk(t, err, "VOLUME_SHARED:files")
+	})
+}
+
+func TestJudge_ARefusalNamesOnlyWhatTheKeyMaySee(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		launch, rows := waysToMount()["an instance"], model.VolumeMount{Name: "rows", Path: "/data"}
+		scope := &model.KeyScope{Nodes: []string{"n1"}}
+		_, key := f.MustCreateKey(t, model.CreateAccessKeyInput{Name: "lab", Role: model.Operator, Scope: scope})
+
+		fixture.WantText(t, launch(fixture.Ctx, f.Server, rows), "as shop/db")
+		err := launch(f.Holder(t, key), f.Server, rows)
+
+		fixture.Equal(t, "the risks", "VOLUME_SHARED:rows", riskNames(err))
+		if refusal := fmt.Sprint(err, model.RisksOf(err)); strings.Contains(refusal, "shop") {
+			t.Errorf("the refusal names an app to a key for some nodes: %s", refusal)
+		}
+	})
+}
+
+func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
+	t.Parallel()
+	for name, upgraded := range map[string]string{"another volume": "db @pg17", "a renamed service": "postgres @pg17"} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+				s.Up(fixture.ShopFile("db @pg16"))
+				upgrade := fixture.ShopFile(upgraded)
+				upgrade.Prune = true
+				s.Up(upgrade, model.WarnVolumeLeftBehind)
+
+				_, _, err := s.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
+
+				fixture.Equal(t, "the risks", "VOLUME_LEFT_BEHIND:pg17", riskNames(err))
+				s.RollBack(model.RollbackProjectInput{Acknowledge: []string{"VOLUME_LEFT_BEHIND:pg17"}})
+			})
+		})
+	}
+}

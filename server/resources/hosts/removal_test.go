@@ -52,9 +52,9 @@ func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
 func TestRemoveProject_TakesItsOwnPublicDomainWithIt(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
-		file := fixture.ShopFile("web 8080", "admin 8081")
-		file.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost"}}
-		file.Apps[1].App.Hosts = []model.HostInput{{Host: "shop.localhost/admin", AllowFrom: []string{"192.0.2.1"}}}
+		file := fixture.ShopFile("web", "admin")
+		file.Apps[0].App.Hosts = []model.HostInput{openHost("shop.localhost")}
+		file.Apps[1].App.Hosts = []model.HostInput{officeHost("shop.localhost/admin")}
 		fixture.NoError(t, fixture.ErrOf3(f.Versions.Apply(fixture.Ctx, file)))
 		fixture.NoError(t, fixture.ErrOf3(f.Versions.Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"})))
 	})

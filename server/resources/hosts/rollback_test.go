@@ -182,10 +182,10 @@ func pinned(in model.ApplyProjectInput) model.ApplyProjectInput {
 	return in
 }
 
-// liftLogin does what muster deploy shop/web --host shop.localhost,logins=none does.
+// liftLogin does what muster deploy shop/web --host shop.localhost,public does.
 func liftLogin(t *testing.T, s *fixture.Shop) {
 	t.Helper()
-	lifted := model.HostInput{Host: "shop.localhost", Logins: []string{}, Pinned: new(true)}
+	lifted := model.HostInput{Host: "shop.localhost", Public: new(true), Pinned: new(true)}
 	deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{lifted}})
 	s.Advance(5 * time.Second)
 }

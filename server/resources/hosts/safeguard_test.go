@@ -163,7 +163,7 @@ func TestSafeguard_NothingThatOpensADomainIsContinued(t *testing.T) {
 		withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 			s.Up(pinned(composeFile("web=open | shop.localhost login")))
 			update := pinned(composeFile("web=bad | shop.localhost"))
-			update.Apps[0].App.Hosts[0].Logins = []string{}
+			update.Apps[0].App.Hosts[0].Public = new(true)
 			s.Apply(update)
 			s.Reach(model.ProjectFailed, "")
 

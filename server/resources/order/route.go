@@ -82,7 +82,7 @@ func (r Route) withLoginOf(other Route) Route {
 // withRestrictionsOf returns the route with the restrictions of other in place of its own.
 func (r Route) withRestrictionsOf(other Route) Route {
 	r.Users, r.Passwords, r.AllowFrom = other.Users, other.Passwords, other.AllowFrom
-	r.Public = r.Public && other.Public
+	r.Public = other.Public
 	if r.ForwardAuth != other.ForwardAuth {
 		r = r.withLoginOf(other)
 	}

@@ -77,7 +77,7 @@ func withDatabase(t *testing.T, test func(*testing.T, *fixture.Cluster)) {
 			{HostPath: "/srv/db", Path: "/files"},
 			{HostPath: "/run/sockets", Path: "/sockets"},
 		}
-		f.MustDeploy(database)
+		fixture.NoError(t, fixture.ErrOf(f.Apps.DeployApp(fixture.Ctx, database)))
 		f.Advance(15 * time.Second)
 		test(t, f)
 	})

@@ -57,7 +57,10 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 		f.DeployText("db data-db")
 		f.DeployText("db data VOLUME_LEFT_BEHIND")
-		d, err := f.Apps.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "db"})
+		rollback := model.RollbackAppInput{ID: "db"}
+		wantRisk(t, fixture.ErrOf(f.Apps.RollbackApp(fixture.Ctx, rollback)), "VOLUME_LEFT_BEHIND:db-1-data")
+		rollback.Acknowledge = []string{model.WarnVolumeLeftBehind}
+		d, err := f.Apps.RollbackApp(fixture.Ctx, rollback)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND, NEWER_DATA", fixture.OutcomeText(d.Volumes, d.Warnings))
 
@@ -72,7 +75,11 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 		fixture.Equal(t, "after the acknowledgement", "v:/v SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		fixture.Equal(t, "the release", 1, d.App.LatestRelease)
 
-		fixture.Equal(t, "an instance", "VOLUME_SHARED", fixture.OutcomeText(nil, f.Seen(fixture.Ctx).InstanceWarnings(f.Launch(t, naming("v")))))
+		launch := naming("v")
+		launch.Acknowledge = []string{model.WarnVolumeShared}
+		f.Launch(t, launch)
+		f.DeployText("web plain v:/v")
+		f.Has(f.Explain("web"), "web writes to the same files in the volume v as instance i-")
 
 		_, _, err = f.RemoveApp(fixture.Ctx, "db")
 		fixture.NoError(t, err)

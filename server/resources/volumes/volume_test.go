@@ -142,7 +142,9 @@ func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
 	if _, _, err := w.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "data", NodeID: &name}); err != nil {
 		t.Fatal(err)
 	}
-	if i := w.Launch(t, naming("data")); i.NodeUID != b.UID {
+	reader := naming("data")
+	reader.Volumes[0].ReadOnly = true
+	if i := w.Launch(t, reader); i.NodeUID != b.UID {
 		t.Errorf("once a's is being removed it is on %s, want b", i.NodeUID)
 	}
 }

@@ -62,13 +62,13 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 		rollback.Acknowledge = []string{model.WarnVolumeLeftBehind}
 		d, err := f.Apps.RollbackApp(fixture.Ctx, rollback)
 		fixture.NoError(t, err)
-		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND, NEWER_DATA", fixture.OutcomeText(d.Volumes, d.Warnings))
+		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, NEWER_DATA", fixture.OutcomeText(d.Volumes, d.Warnings))
 
 		f.DeployText("web plain v:/v")
 		scaling := model.ScaleAppInput{ID: "web", Replicas: 2, Acknowledge: []string{model.WarnVolumeShared}}
 		d, err = f.Apps.ScaleApp(fixture.Ctx, scaling)
 		fixture.NoError(t, err)
-		fixture.Equal(t, "the scaling", "v:/v SHARED, VOLUME_SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
+		fixture.Equal(t, "the scaling", "v:/v SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		f.DeployText("web plain v:/v:shared")
 		d, err = f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
 		fixture.NoError(t, err)

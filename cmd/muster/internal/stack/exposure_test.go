@@ -16,7 +16,8 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
   web: {image: stand-in, ports: ["8088:80"], x-muster: {hosts: [{host: a.internal/admin, allow_from: [192.0.2.1]}]}}
 `)
 	c.muster(exit.OK, "deploy front --image minimal --replicas 0 --host a.internal,port=80 -- serve")
-	for _, line := range []string{"up --plan", "up", "up", "deploy shop/web"} {
+	c.muster(exit.Conflict, "up", bypassed, "PATH_OPENED:shop/web:80")
+	for _, line := range []string{"up --plan", "up --acknowledge PATH_OPENED", "up", "deploy shop/web"} {
 		c.muster(exit.OK, line, bypassed)
 	}
 	c.onTerminal(exit.Conflict, "down", "n\n", opened, "Continue?")

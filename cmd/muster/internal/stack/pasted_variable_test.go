@@ -114,6 +114,48 @@ func TestApplyCompose_RefusesAnEmptyValueForTheDataOfARemovedProject(t *testing.
 	c := newCluster(t, 1)
 	c.deployPasted(model.ComposeInput{File: pastedDatabase, Variables: "PW=live"})
 	c.muster(exit.OK, "down -p shop --yes")
+	c.muster(exit.OK, "project env unset shop PW")
 
 	c.send(applyCompose, model.ComposeInput{File: pastedDatabase}, "risk:VARIABLE_UNSET:PW")
+}
+
+// A variable may be the only copy of the password for the data that a removal keeps. With a default in the file, the
+// loss of that variable would go unnoticed.
+func TestRemoveProject_KeepsPastedVariables(t *testing.T) {
+	const file = `name: shop
+services:
+  db:
+    image: ${IMAGE}
+    command: serve
+    environment: {PASSWORD: "${PW:-changeme}"}
+    volumes: ["data:/data"]
+    x-muster: {stable_for: 0s, drain_for: 0s}
+volumes: {data: }
+`
+	c := newCluster(t, 1)
+	c.deployPasted(model.ComposeInput{File: file, Variables: "IMAGE=minimal\nPW=" + secret})
+
+	c.muster(exit.OK, "down -p shop --yes")
+	c.muster(exit.OK, "project env list shop", "IMAGE PASTED", "PW PASTED")
+
+	c.deployPasted(model.ComposeInput{File: file}, "version:2")
+	c.deployPasted(model.ComposeInput{File: file, Variables: "PW=" + secret}, "version:2,changed:false")
+
+	// The new version has taken the variables over, so one that it drops doesn't return with the next removal.
+	c.deployPasted(model.ComposeInput{File: file, RemoveVariables: []string{"PW"}}, "version:3")
+	c.muster(exit.OK, "down -p shop --volumes --yes", "the server keeps the variables of shop: IMAGE", "not PW")
+	c.muster(exit.OK, "project env list shop", "IMAGE PASTED", "not PW")
+	c.muster(exit.OK, "project env unset shop IMAGE")
+	c.muster(exit.OK, "project env list shop", "not IMAGE")
+}
+
+func TestRemoveProject_AKeptVariableCanBeEncrypted(t *testing.T) {
+	c := newCluster(t, 1)
+	c.deployPasted(model.ComposeInput{File: pastedDatabase, Variables: "PW=old\nOPTIONAL=1"})
+	c.muster(exit.OK, "down -p shop --yes")
+
+	c.deployPasted(model.ComposeInput{File: pastedDatabase, Variables: "PW=new", EncryptVariables: true})
+
+	c.wantEncryptedPassword("new")
+	c.muster(exit.OK, "project env list shop", "OPTIONAL")
 }

@@ -162,18 +162,21 @@ func (g *Group) Lead(ctx context.Context) (*Leadership, error) {
 
 // prepare reports whether this server can begin a leadership.
 func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
-	ctx, cancel := context.WithTimeout(ctx, 10*g.Timeout)
+	confirming, cancel := context.WithTimeout(ctx, 10*g.Timeout)
 	defer cancel()
 	g.pollAll()
-	confirmed := g.Await(ctx, func() bool { return r.Holds() || r.Err() != nil || g.raft.State() != raft.Leader })
+	confirmed := g.Await(confirming, func() bool { return r.Holds() || r.Err() != nil || g.raft.State() != raft.Leader })
 	if !confirmed || !r.Holds() || g.Database == nil {
 		return false
 	}
-	g.awaitPredecessor(ctx)
+	g.awaitPredecessor(confirming)
 	if len(g.successors(true)) > 0 || g.raft.Barrier(g.Timeout).Error() != nil || g.raft.CurrentTerm() != r.term {
 		return false
 	}
-	return g.awaitApplied(ctx, g.progress.committed.Load()) && r.Err() == nil
+	// The barrier has waited for all earlier entries to reach a majority, which can take long on a slow link.
+	applying, cancel := context.WithTimeout(ctx, 10*g.Timeout)
+	defer cancel()
+	return g.awaitApplied(applying, g.progress.committed.Load()) && r.Err() == nil
 }
 
 // awaitPredecessor gives the previous leader a moment to stop, if it would get the leadership back. That is so at the

@@ -6,11 +6,9 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 )
@@ -51,7 +49,7 @@ func (g *Group) Handler() http.Handler {
 		mux.HandleFunc("GET "+databasePath, g.serveDatabase)
 		mux.HandleFunc("GET "+filesPath, func(w http.ResponseWriter, _ *http.Request) {
 			all, err := g.listFiles()
-			answer(w, all, err)
+			answer(patientWriter{w}, all, err)
 		})
 		mux.HandleFunc(filesPath+"/{folder}/{name}", g.serveFile)
 		mux.HandleFunc("POST "+mirrorPath, g.serveMirror)
@@ -99,40 +97,4 @@ func (g *Group) Call(ctx context.Context, to Peer, path string, body, result any
 		return err
 	}
 	return json.Unmarshal(text, result)
-}
-
-// download writes a file of another member to a new file, durably. fits can refuse its size.
-func (g *Group) download(ctx context.Context, from Peer, path string, to *os.File, fits func(size int64) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stalled := time.AfterFunc(stall, cancel)
-	defer stalled.Stop()
-	response, err := g.send(ctx, from, path, nil)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	err = fits(response.ContentLength)
-	for err == nil {
-		stalled.Reset(stall)
-		_, err = io.CopyN(to, response.Body, 256<<10)
-	}
-	if !errors.Is(err, io.EOF) { // a response that is cut gives io.ErrUnexpectedEOF
-		return err
-	}
-	return to.Sync()
-}
-
-// sendFile is the other end of download.
-func sendFile(w http.ResponseWriter, f *os.File) {
-	info, err := f.Stat()
-	if err != nil {
-		answer(w, nil, err)
-		return
-	}
-	w.Header().Set("Content-Length", fmt.Sprint(info.Size()))
-	for err == nil {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(stall))
-		_, err = io.CopyN(w, f, 256<<10)
-	}
 }

@@ -104,7 +104,7 @@ const (
 	AuthorityExpiring ConditionName = "AUTHORITY_EXPIRING"
 	// DiskLow: less than 5 % and less than 1 GiB of the server's disk are free. Everything still works.
 	DiskLow ConditionName = "DISK_LOW"
-	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.
+	// DiskFailed: the database cannot be written because its disk hangs, or is full, read-only or broken.
 	DiskFailed ConditionName = "DISK_FAILED"
 	// Insecure: the server runs with `--insecure`, so other machines connect without TLS.
 	Insecure ConditionName = "INSECURE"

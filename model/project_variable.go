@@ -38,7 +38,8 @@ const (
 // ProjectVariables are the variables that the server stores for a project. The lists are sorted.
 type ProjectVariables struct {
 	Variables []ProjectVariable `json:"variables"`
-	// Pasted has the names of the other variables of the latest version's ComposeFile.
+	// Pasted has the names of the other variables of the latest version's ComposeFile, or those that the removal of
+	// the project has kept.
 	Pasted []string `json:"pasted"`
 	// Removed has the names of the variables that the latest version has, and that are no longer stored.
 	Removed []string `json:"removed,omitempty"`

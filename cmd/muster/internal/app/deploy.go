@@ -39,8 +39,8 @@ https), strip-path, redirect-to, allow-http, logins (a file with lines USER:PASS
 rate-limit (such as 100/1m), rate-burst and forward-auth (the URL of an app). These may be
 repeated: allow-from (a network), header ('NAME: VALUE'), redirect ('PATTERN TARGET') and
 auth-header (a name). sticky keeps each client with one replica, no-compression turns gzip
-off, and request-grace (such as 10m) lets an old replica finish uploads. The value none clears
-a setting.
+off, and request-grace (such as 10m) lets an old replica finish uploads. public declares that
+everybody may reach the domain. The value none clears a setting.
 
 --file reads the whole specification from YAML, with the field names of DeployAppInput in
 the GraphQL schema; cpus, memory, disk and upload are written as for the flags. What the

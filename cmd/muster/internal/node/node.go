@@ -160,7 +160,7 @@ can join under the same name. The node's access keys are revoked.
 Its persistent instances become LOST, so that you can still restore them from their
 backups with muster node recover. Its other instances are terminated.
 
-A node that is only silent may still run its instances. If it has any, or has volumes, the
+A node that was not removed may return. If it has volumes or running instances, the
 server refuses until you accept the risk NODE_IN_USE.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {

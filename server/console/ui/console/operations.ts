@@ -92,6 +92,7 @@ export type UpdateInstanceInput = {
   stopGrace?: string | null | undefined;
   protected?: boolean | null | undefined;
   nesting?: boolean | null | undefined;
+  userNamespace?: boolean | null | undefined;
   hosts?: Array<HostInput> | null | undefined;
   removeHosts?: Array<string> | null | undefined;
   ifVersion?: string | null | undefined;
@@ -147,6 +148,7 @@ export type PortMappingInput = {
   count?: number | null | undefined;
   protocol?: PortProtocol | null | undefined;
   address?: string | null | undefined;
+  public?: boolean | null | undefined;
 };
 
 export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK' | 'GRPC' | 'DNS' | 'PING';
@@ -437,6 +439,7 @@ export type DeployAppInput = {
   verifyEvery?: string | null | undefined;
   env?: Record<string, string> | null | undefined;
   removeEnv?: Array<string> | null | undefined;
+  requiredEnv?: Array<string> | null | undefined;
   hosts?: Array<HostInput> | null | undefined;
   removeHosts?: Array<string> | null | undefined;
   reset?: Array<string> | null | undefined;
@@ -734,6 +737,7 @@ export type HostInput = {
   allowHttp?: boolean | null | undefined;
   logins?: Array<string> | null | undefined;
   allowFrom?: Array<string> | null | undefined;
+  public?: boolean | null | undefined;
   headers?: Array<string> | null | undefined;
   redirects?: Array<string> | null | undefined;
   rateLimit?: string | null | undefined;
@@ -850,13 +854,13 @@ export type EntryFragment = {
 export type ExplanationFragment = {
   code: string;
   kind: ChangeKind;
-  id: string;
   name: string;
   state: string;
   severity: Severity;
   stale: boolean;
   summary: string;
   because: Array<string>;
+  id: string;
   remedies: Array<{
     title: string;
     text: string;
@@ -872,13 +876,13 @@ export type ExplanationFragment = {
 export type AccountFragment = {
   code: string;
   kind: ChangeKind;
-  id: string;
   name: string;
   state: string;
   severity: Severity;
   stale: boolean;
   summary: string;
   because: Array<string>;
+  id: string;
   cause: {
     revision: number;
     at: string;
@@ -936,13 +940,13 @@ export type ProblemsFragment = {
   notices: Array<{
     code: string;
     kind: ChangeKind;
-    id: string;
     name: string;
     state: string;
     severity: Severity;
     stale: boolean;
     summary: string;
     because: Array<string>;
+    id: string;
     remedies: Array<{
       title: string;
       text: string;
@@ -957,13 +961,13 @@ export type ProblemsFragment = {
   problems: Array<{
     code: string;
     kind: ChangeKind;
-    id: string;
     name: string;
     state: string;
     severity: Severity;
     stale: boolean;
     summary: string;
     because: Array<string>;
+    id: string;
     remedies: Array<{
       title: string;
       text: string;
@@ -1025,13 +1029,13 @@ export type OverviewSubscription = {
       notices: Array<{
         code: string;
         kind: ChangeKind;
-        id: string;
         name: string;
         state: string;
         severity: Severity;
         stale: boolean;
         summary: string;
         because: Array<string>;
+        id: string;
         remedies: Array<{
           title: string;
           text: string;
@@ -1046,13 +1050,13 @@ export type OverviewSubscription = {
       problems: Array<{
         code: string;
         kind: ChangeKind;
-        id: string;
         name: string;
         state: string;
         severity: Severity;
         stale: boolean;
         summary: string;
         because: Array<string>;
+        id: string;
         remedies: Array<{
           title: string;
           text: string;
@@ -1079,13 +1083,13 @@ export type ClusterProblemsQuery = {
     notices: Array<{
       code: string;
       kind: ChangeKind;
-      id: string;
       name: string;
       state: string;
       severity: Severity;
       stale: boolean;
       summary: string;
       because: Array<string>;
+      id: string;
       remedies: Array<{
         title: string;
         text: string;
@@ -1100,13 +1104,13 @@ export type ClusterProblemsQuery = {
     problems: Array<{
       code: string;
       kind: ChangeKind;
-      id: string;
       name: string;
       state: string;
       severity: Severity;
       stale: boolean;
       summary: string;
       because: Array<string>;
+      id: string;
       remedies: Array<{
         title: string;
         text: string;
@@ -1208,13 +1212,13 @@ export type NodePageQuery = {
   why: {
     code: string;
     kind: ChangeKind;
-    id: string;
     name: string;
     state: string;
     severity: Severity;
     stale: boolean;
     summary: string;
     because: Array<string>;
+    id: string;
     cause: {
       revision: number;
       at: string;
@@ -1309,13 +1313,13 @@ export type InstancePageQuery = {
     why: {
       code: string;
       kind: ChangeKind;
-      id: string;
       name: string;
       state: string;
       severity: Severity;
       stale: boolean;
       summary: string;
       because: Array<string>;
+      id: string;
       cause: {
         revision: number;
         at: string;
@@ -1353,8 +1357,8 @@ export type VolumesQuery = {
       removing: boolean;
       status: VolumeStatus;
       owner: string;
-      apps: Array<string>;
       size: number | null;
+      usedByApps: { nodes: Array<{ project: string; name: string }> };
       node: { id: string } | null;
       instances: Array<{ id: string; name: string; rootVolume: string }>;
     }>;
@@ -1946,13 +1950,13 @@ export type AppPageQuery = {
     why: {
       code: string;
       kind: ChangeKind;
-      id: string;
       name: string;
       state: string;
       severity: Severity;
       stale: boolean;
       summary: string;
       because: Array<string>;
+      id: string;
       cause: {
         revision: number;
         at: string;
@@ -2043,6 +2047,7 @@ export type AppSettingsQuery = {
       allowHttp: boolean;
       users: Array<string>;
       allowFrom: Array<string>;
+      public: boolean;
       headers: Array<string>;
       redirects: Array<string>;
       rateLimit: string;
@@ -2358,8 +2363,8 @@ export type ProjectVolumesQuery = {
     nodes: Array<{
       name: string;
       status: VolumeStatus;
-      apps: Array<string>;
       size: number | null;
+      usedByApps: { nodes: Array<{ project: string; name: string }> };
       node: { id: string } | null;
       lastBackup: { at: string } | null;
     }>;
@@ -2884,6 +2889,7 @@ export type HostSettingsFragment = {
   allowHttp: boolean;
   users: Array<string>;
   allowFrom: Array<string>;
+  public: boolean;
   headers: Array<string>;
   redirects: Array<string>;
   rateLimit: string;
@@ -2913,6 +2919,7 @@ export type HostFactsQuery = {
     allowHttp: boolean;
     users: Array<string>;
     allowFrom: Array<string>;
+    public: boolean;
     headers: Array<string>;
     redirects: Array<string>;
     rateLimit: string;
@@ -2950,6 +2957,7 @@ export type HostListQuery = {
       allowHttp: boolean;
       users: Array<string>;
       allowFrom: Array<string>;
+      public: boolean;
       headers: Array<string>;
       redirects: Array<string>;
       rateLimit: string;
@@ -3656,13 +3664,13 @@ export type ServicePageQuery = {
     why: {
       code: string;
       kind: ChangeKind;
-      id: string;
       name: string;
       state: string;
       severity: Severity;
       stale: boolean;
       summary: string;
       because: Array<string>;
+      id: string;
       cause: {
         revision: number;
         at: string;
@@ -3763,13 +3771,13 @@ export const RootBackups: Operation<RootBackupsQuery, RootBackupsQueryVariables>
   role: 'VIEWER',
 };
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
-  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  nodeUid\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  nodeUid\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ClusterProblems: Operation<ClusterProblemsQuery, ClusterProblemsQueryVariables> = {
-  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems {\n  why {\n    ...Problems\n  }\n}',
-  past: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems($at: Time!) {\n  stateAt(time: $at) {\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems {\n  why {\n    ...Problems\n  }\n}',
+  past: 'fragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems($at: Time!) {\n  stateAt(time: $at) {\n    why {\n      ...Problems\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppList: Operation<AppListQuery, AppListQueryVariables> = {
@@ -3793,8 +3801,8 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   role: 'VIEWER',
 };
 export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n      removes\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n        removes\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n      removes\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n        removes\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationVariables> = {
@@ -3818,13 +3826,13 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      ...Advice\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        ...Advice\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      ...Advice\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        ...Advice\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
-  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    nodes {\n      name\n      removing\n      status\n      owner\n      apps\n      size\n      node {\n        id\n      }\n      instances {\n        id\n        name\n        rootVolume\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
-  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      nodes {\n        name\n        removing\n        status\n        owner\n        apps\n        size\n        node {\n          id\n        }\n        instances {\n          id\n          name\n          rootVolume\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    nodes {\n      name\n      removing\n      status\n      owner\n      usedByApps(first: 100) {\n        nodes {\n          project\n          name\n        }\n      }\n      size\n      node {\n        id\n      }\n      instances {\n        id\n        name\n        rootVolume\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      nodes {\n        name\n        removing\n        status\n        owner\n        usedByApps(first: 100) {\n          nodes {\n            project\n            name\n          }\n        }\n        size\n        node {\n          id\n        }\n        instances {\n          id\n          name\n          rootVolume\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const VolumeRecords: Operation<VolumeRecordsQuery, VolumeRecordsQueryVariables> = {
@@ -4098,8 +4106,8 @@ export const HomeVersions: Operation<HomeVersionsQuery, HomeVersionsQueryVariabl
   role: 'VIEWER',
 };
 export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      node {\n        publishAddress\n      }\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n          address\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        node {\n          publishAddress\n        }\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n            address\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      node {\n        publishAddress\n      }\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n          address\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        node {\n          publishAddress\n        }\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n            address\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {
@@ -4108,7 +4116,7 @@ export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = 
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
-  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      ...HostSettings\n      pinned\n    }\n  }\n}\n\nfragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}',
+  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      ...HostSettings\n      pinned\n    }\n  }\n}\n\nfragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  public\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4173,8 +4181,8 @@ export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryVariables> = {
-  text: 'query ProjectVolumes($name: String!, $after: String) {\n  volumes(filter: { project: $name }, first: 100, after: $after) {\n    nodes {\n      name\n      status\n      apps\n      size\n      node {\n        id\n      }\n      lastBackup {\n        at\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
-  past: 'query ProjectVolumes($at: Time!, $name: String!, $after: String) {\n  stateAt(time: $at) {\n    volumes(filter: { project: $name }, first: 100, after: $after) {\n      nodes {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  text: 'query ProjectVolumes($name: String!, $after: String) {\n  volumes(filter: { project: $name }, first: 100, after: $after) {\n    nodes {\n      name\n      status\n      usedByApps(first: 100) {\n        nodes {\n          project\n          name\n        }\n      }\n      size\n      node {\n        id\n      }\n      lastBackup {\n        at\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query ProjectVolumes($at: Time!, $name: String!, $after: String) {\n  stateAt(time: $at) {\n    volumes(filter: { project: $name }, first: 100, after: $after) {\n      nodes {\n        name\n        status\n        usedByApps(first: 100) {\n          nodes {\n            project\n            name\n          }\n        }\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
@@ -4353,13 +4361,13 @@ export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarnings
   role: 'VIEWER',
 };
 export const HostFacts: Operation<HostFactsQuery, HostFactsQueryVariables> = {
-  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostFacts($id: ID!) {\n  host(id: $id) {\n    ...HostSettings\n    withheld\n    waived\n    settingsVersion\n  }\n}',
+  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  public\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostFacts($id: ID!) {\n  host(id: $id) {\n    ...HostSettings\n    withheld\n    waived\n    settingsVersion\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    nodes {\n      ...HostSettings\n      appId\n      appName\n      instanceId\n      withheld\n      waived\n      url\n      certificate {\n        name\n        notAfter\n      }\n      state\n      stateReason\n      severity\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
-  past: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      nodes {\n        ...HostSettings\n        appId\n        appName\n        instanceId\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  public\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    nodes {\n      ...HostSettings\n      appId\n      appName\n      instanceId\n      withheld\n      waived\n      url\n      certificate {\n        name\n        notAfter\n      }\n      state\n      stateReason\n      severity\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  public\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      nodes {\n        ...HostSettings\n        appId\n        appName\n        instanceId\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -4538,8 +4546,8 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    name\n    status\n    desired\n    instanceId\n    announced\n    command\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    settingsVersion\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      command\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      since\n      output\n    }\n    warnings {\n      ...Advice\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      name\n      status\n      desired\n      instanceId\n      announced\n      command\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      settingsVersion\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        command\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        since\n        output\n      }\n      warnings {\n        ...Advice\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    name\n    status\n    desired\n    instanceId\n    announced\n    command\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    settingsVersion\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      command\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      since\n      output\n    }\n    warnings {\n      ...Advice\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      name\n      status\n      desired\n      instanceId\n      announced\n      command\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      settingsVersion\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        command\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        since\n        output\n      }\n      warnings {\n        ...Advice\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {

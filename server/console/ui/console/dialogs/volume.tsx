@@ -8,7 +8,7 @@ import type { NodeOf } from '../query';
 import { Confirm } from '../parts/confirm';
 import { Ask, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
-import { brief, Input, Select } from '../parts/resource';
+import { appPathsOf, brief, Input, Select } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
 import { awaitRestore } from '../restore';
 
@@ -85,7 +85,8 @@ function ReplaceDialog({ name, backup }: { name: string; backup: Backups['backup
 
 export function ScheduleDialog({ name, volume, record }: VolumeRow): ReactNode {
   const context = useConsole();
-  const app = record?.app || (volume?.apps.includes(volume.owner) ? volume.owner : volume?.apps[0]);
+  const users = appPathsOf(volume);
+  const app = record?.app || (users.find((path) => path === volume?.owner) ?? users[0]);
   const submit = async (form: FormData): Promise<ReactNode> => {
     const every = textOf(form, 'every') || '0s';
     if (app) return changeSetting(context, app, { backupEvery: every }, 'Saved the schedule.');

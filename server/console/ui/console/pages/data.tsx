@@ -9,7 +9,18 @@ import { BackupTarget } from '../parts/backups';
 import { Card, Empty } from '../parts/card';
 import { More } from '../parts/more';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
+import {
+  AppLinks,
+  appPathsOf,
+  brief,
+  Buttons,
+  None,
+  Note,
+  pollEvery,
+  Subject,
+  Totals,
+  useFilter,
+} from '../parts/resource';
 import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
@@ -60,7 +71,9 @@ export function Volumes({ only }: { only?: string[] }): ReactNode {
   for (const { name } of rows) byName.delete(name);
   if (!volumes.more) rows.push(...[...byName.values()].map((record) => ({ name: record.name, record })));
   const shown = rows.filter((r) => isAmong(r.name, only)).sort((a, b) => a.name.localeCompare(b.name));
-  const { box, table } = useFilter('volumes', shown, (r) => [r.name, r.volume?.node?.id, r.volume?.apps].join(' '));
+  const { box, table } = useFilter('volumes', shown, (r) =>
+    [r.name, r.volume?.node?.id, appPathsOf(r.volume)].join(' '),
+  );
   const loaded = volumes.data && records.data;
   return (
     <>
@@ -111,7 +124,9 @@ function VolumeTotals({ rows }: { rows: VolumeRow[] }): ReactNode {
   );
 }
 
-function Users({ owner, apps, instances }: Volume): ReactNode {
+function Users(volume: Volume): ReactNode {
+  const { owner, instances } = volume;
+  const apps = appPathsOf(volume);
   const { lines } = useCluster();
   const isRootInUse = instances.some((i) => owner === `instance:${i.name}`);
   const plain = instances.filter((i) => apps.length === 0 || lines.INSTANCE.get(i.id)?.appId === '');
@@ -209,7 +224,7 @@ function Actions({ row }: { row: VolumeRow }): ReactNode {
       <More label={`More actions for ${name}`}>
         {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}
         {volume?.node && <Opens label="Schedule" {...of} dialog={() => <ScheduleDialog {...row} />} />}
-        {volume?.instances.length === 0 && volume.apps.length === 0 && !volume.removing && (
+        {volume?.instances.length === 0 && appPathsOf(volume).length === 0 && !volume.removing && (
           <Action
             label="Delete"
             op={api.RemoveVolume}

@@ -11,10 +11,15 @@ import { Name } from './state';
 // What the change log lacks is read again at this interval, in milliseconds.
 export const pollEvery = 2000;
 
-// pathOf returns [PROJECT/]NAME, and splitPath its parts.
+// pathOf returns [PROJECT/]NAME.
 export const pathOf = ({ project, name }: { project: string; name: string }): string =>
   project === 'main' ? name : `${project}/${name}`;
 
+// appPathsOf returns the paths of the apps that mount a volume.
+export const appPathsOf = (volume?: { usedByApps: { nodes: { project: string; name: string }[] } } | null): string[] =>
+  volume?.usedByApps.nodes.map(pathOf) ?? [];
+
+// splitPath returns the parts of [PROJECT/]NAME.
 export function splitPath(path: string): { project?: string; name: string } {
   const slash = path.indexOf('/');
   return slash < 0 ? { name: path } : { project: path.slice(0, slash), name: path.slice(slash + 1) };

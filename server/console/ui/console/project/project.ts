@@ -32,10 +32,7 @@ export function inOrder(apps: App[]): App[] {
 
 // isMounted reports whether an app mounts a volume, also one that its image declares.
 export const isMounted = (volume: Volume, project: Project, app: App): boolean =>
-  volume.apps.some(
-    (path) =>
-      (path.includes('/') ? path : `main/${path}`).toLowerCase() === `${project.name}/${app.name.toLowerCase()}`,
-  );
+  volume.usedByApps.nodes.some((user) => user.project.toLowerCase() === project.name && user.name === app.name);
 
 // volumeNamesOf returns the names of the volumes of a project, and of those that it has yet to create.
 export function volumeNamesOf(project: Project, volumes: Volume[]): string[] {

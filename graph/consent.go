@@ -50,7 +50,7 @@ func withAcknowledge(input any, more []string) any {
 	changed := reflect.New(reflect.TypeOf(input)).Elem()
 	changed.Set(reflect.ValueOf(input))
 	if field := acknowledgeField(changed); field.IsValid() {
-		field.Set(reflect.ValueOf(slices.Concat(field.Interface().([]string), more)))
+		field.Set(reflect.ValueOf(base.Sorted(slices.Concat(field.Interface().([]string), more))))
 	}
 	return changed.Interface()
 }

@@ -40,7 +40,7 @@ deploy() {
 	await counts 'apps(filter:{status:[RUNNING]})' "$2"
 }
 roll() { for i in {1..40}; do "$muster" deploy p0/a0 --env "V=$size.$i" --wait 2>&1; done; }
-page() { for _ in {1..200}; do echo '{volumes(first:100){nodes{name owner apps}}}'; done | api; }
+page() { for _ in {1..200}; do echo '{volumes(first:100){nodes{name owner usedByApps{nodes{name}}}}}'; done | api; }
 cpu() { awk '{ns += $1} END {printf "%.0f", ns / 1000}' /proc/$server/task/*/schedstat; }
 # measure NAME COUNT COMMAND... prints the CPU time of the command, divided by COUNT.
 measure() {

@@ -64,7 +64,7 @@ func usesShared(c *cobra.Command, flag string) bool {
 // shortens the help: such a command accepts --acknowledge too.
 func onlyReads(c *cobra.Command) bool {
 	const names = `list ls ps show history logs top watch why health status query audit whoami uptime render prometheus
-		jobs list-backups logins nodes images config port`
+		jobs logins nodes images config port`
 	return slices.Contains(strings.Fields(names), c.Name())
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
+	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
@@ -93,4 +95,25 @@ func (c *cluster) judgeLastCommit() {
 				f.Risk, commit.batch.Changes[0].Actor, commit.batch.To, f.Message)
 		}
 	}
+}
+
+// The check finds a harm that the server has let through, here with a consent that the person never gave.
+func TestHarms_AreFoundInEveryCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, false)
+		c.start()
+		ctx := base.WithConsent(model.WithPrincipal(t.Context(), person()), model.WarnVolumeShared)
+
+		for _, project := range []string{"shop", "blog"} {
+			job := model.JobSettings{Name: "dump", Project: project, Image: "minimal", Command: []string{"dump"}}
+			job.Volumes = []model.VolumeMount{{Name: "dumps", Path: "/dumps"}}
+			_, _, err := c.serverRun.Load().Jobs.Create(ctx, model.CreateJobInput{Job: model.JobInput{JobSettings: job}})
+			must(err)
+		}
+		c.stop()
+
+		if faults := c.failed(); len(faults) != 1 || !strings.Contains(faults[0], "accepted VOLUME_SHARED:dumps") {
+			t.Errorf("faults = %q, want one about the volume dumps", faults)
+		}
+	})
 }

@@ -23,25 +23,25 @@ func TestUp_APublicPortIsAskedNoMore(t *testing.T) {
 func TestUp_APublicDomainIsAskedNoMore(t *testing.T) {
 	c := newCluster(t, 1)
 	file := func(keys string) string {
-		return `services: {web: {image: stand-in, x-muster: {hosts: [{host: a.internal, port: 80, ` + keys + `}]}}}`
+		return `services: {web: {image: stand-in, scale: 0, x-muster: {hosts: [{host: a.internal, port: 80, ` + keys + `}]}}}`
 	}
 	c.enter("shop", file(`logins: ["ann:a"]`))
-	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "up")
 	c.write("compose.yaml", file(`logins: []`))
 	c.muster(exit.Conflict, "up", "PATH_OPENED:a.internal")
 	c.write("compose.yaml", file(`logins: ["ann:a"], public: true`))
 	c.muster(exit.Usage, "up", "public excludes logins")
 
 	c.write("compose.yaml", file(`public: true`))
-	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "up")
 	c.muster(exit.OK, "host list", "port=80,public", "not logins")
 
 	// The declaration of the file does not end a password from a flag.
 	c.write("users", "bea:b\n")
-	c.muster(exit.OK, "up --host web=a.internal,logins=users"+wait)
-	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "up --host web=a.internal,logins=users")
+	c.muster(exit.OK, "up")
 	c.muster(exit.OK, "host list", "logins=bea", "not public")
-	c.muster(exit.OK, "up --host web=a.internal,public"+wait)
+	c.muster(exit.OK, "up --host web=a.internal,public")
 	c.muster(exit.OK, "host list", "port=80,public", "not logins")
 }
 
@@ -61,7 +61,7 @@ func TestUp_AnExternalVolumeGetsNoSecondWriter(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", `{services: {db: {image: stand-in, volumes: ["rows:/data"]}}, volumes: {rows: {external: true}}}`)
 	c.muster(exit.OK, "volume create rows")
-	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "up")
 
 	c.muster(exit.Conflict, "up -p staging", "VOLUME_SHARED:rows")
 	c.muster(exit.Conflict, "app scale shop/db 2", "VOLUME_SHARED:rows")

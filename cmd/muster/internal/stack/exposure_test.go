@@ -1,6 +1,7 @@
 package stack_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -13,13 +14,14 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 	)
 	c := newCluster(t, 1)
 	c.enter("shop", `services:
-  web: {image: stand-in, ports: ["8088:80"], x-muster: {hosts: [{host: a.internal/admin, allow_from: [192.0.2.1]}]}}
+  web: {image: stand-in, ports: ["0.0.0.0:8088:80"], x-muster: {hosts: [{host: a.internal/admin, allow_from: [192.0.2.1]}]}}
 `)
 	c.muster(exit.OK, "deploy front --image minimal --replicas 0 --host a.internal,port=80 -- serve")
 	c.muster(exit.Conflict, "up", bypassed, "PATH_OPENED:shop/web:80")
-	for _, line := range []string{"up --plan", "up --acknowledge PATH_OPENED", "up", "deploy shop/web"} {
+	for _, line := range []string{"up --plan", "up --acknowledge PATH_OPENED"} {
 		c.muster(exit.OK, line, bypassed)
 	}
+	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "why"), "bypass the restrictions of a.internal/admin") })
 	c.onTerminal(exit.Conflict, "down", "n\n", opened, "Continue?")
 	c.onTerminal(exit.Conflict, "rm shop/web", "n\n", opened, "Continue?")
 	c.muster(exit.Conflict, "down --yes", opened, "needs --acknowledge PATH_OPENED:a.internal/admin")

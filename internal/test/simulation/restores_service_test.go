@@ -112,7 +112,7 @@ func (p *restores) someVolume() []model.VolumeMount {
 	if p.random.chance(0.6) {
 		return nil
 	}
-	return []model.VolumeMount{{Name: fmt.Sprint("volume-", p.random.below(4)), Path: "/data"}}
+	return []model.VolumeMount{{Name: fmt.Sprint("volume-", p.random.below(4)), Path: "/data", Shared: true}}
 }
 
 func (p *restores) removeVolume() {

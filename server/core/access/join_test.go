@@ -338,7 +338,7 @@ func TestForget_ClearsEveryTrace(t *testing.T) {
 		_, err = w.TryJoin(text, fixture.NewMachine(t), "n1")
 		fixture.WantCode(t, err, model.AlreadyExists) // the pruned one could come back
 		fixture.WantStatus(t, w, i.ID, model.Lost)
-		if _, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1"); err != nil {
+		if _, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse); err != nil {
 			t.Fatal(err)
 		}
 		fixture.WantStatus(t, w, i.ID, model.Terminated)

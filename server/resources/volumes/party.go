@@ -24,6 +24,9 @@ type party struct {
 	app      *model.App      // nil unless it is one
 	instance *model.Instance // nil unless it is one
 	isJob    bool
+	// isLost reports that the node of an instance has left the cluster. The instance is in nobody's way, but it keeps its
+	// mounts, so that its recovery has nothing to ask.
+	isLost bool
 }
 
 // partyMount is a mount, with the number of the party's programs that write to it at the same time.
@@ -108,14 +111,18 @@ func instanceParty(v View, i *model.Instance) party {
 	if i.AppPath != "" || base.ReplicaIn(v, i) != nil || appstate.RunIn(v, i) != nil {
 		return party{} // its app or job stands for it
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil && (n.Status == model.Removed || n.Forgotten) {
-		return party{}
-	}
 	hasExited := i.Desired == model.WantRunning && !i.Reserved && i.NodeUID != ""
 	if hasExited && i.Root == nil {
 		return party{} // it has done its task
 	}
-	return party{name: string(i.ID), node: cmp.Or(i.NodeUID, i.PinnedNode), mounts: singleMounts(i.Volumes), instance: i}
+	node := base.ValueOrZero(v.NodeByUID(i.NodeUID))
+	return party{
+		name:     string(i.ID),
+		node:     cmp.Or(i.NodeUID, i.PinnedNode),
+		mounts:   singleMounts(i.Volumes),
+		instance: i,
+		isLost:   node.Status == model.Removed || node.Forgotten,
+	}
 }
 
 func singleMounts(mounts []model.VolumeMount) (all []partyMount) {
@@ -203,7 +210,7 @@ func areIndependent(p, other party, m model.VolumeMount) bool {
 	isOneProject := p.project != "" && strings.EqualFold(p.project, other.project)
 	isOneFile := isOneProject && p.isInFile() && other.isInFile()
 	switch {
-	case p.name == other.name:
+	case p.name == other.name, p.isLost, other.isLost:
 		return false
 	case isOneProject && (p.isJob || other.isJob):
 		return false

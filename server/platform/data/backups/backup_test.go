@@ -133,6 +133,7 @@ func TestApp_WaitsForAFormerReplicaWithItsVolume(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		in.Acknowledge = []string{"VOLUME_SHARED:data"}
 		f.MustDeploy(in)
 		f.Advance(time.Minute)
 		f.Is(model.AppDeploying, "muster instance terminate "+string(former.ID))

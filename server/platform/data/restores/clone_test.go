@@ -59,7 +59,7 @@ func TestClone_WithKeysAvoidsAnAgentThatLeavesThoseInVolumes(t *testing.T) {
 func TestClone_StaysStoppedWithoutSharedMounts(t *testing.T) {
 	withDev(t, func(_ *testing.T, s devSite) {
 		s.restartWith("/srv:/mnt")
-		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "home:/home")))
+		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "home:/home:shared")))
 		s.must(s.clone("test", "n1"))
 		s.want("test", "STOPPED test.root=first -home -/srv")
 		s.must(s.update("test", "own:/home", "/srv"))

@@ -29,7 +29,7 @@ func TestRecovery_OfTheClusterOpensNoPath(t *testing.T) {
 		careless := admin
 		careless.Hosts = []model.HostInput{{Host: path, Port: new(80)}}
 		fixture.WantText(t, s.try(s.Fleet.LaunchInstance(fixture.Ctx, careless)), "PATH_OPENED:"+path)
-		careless.Hosts[0].Logins = []string{}
+		careless.Hosts[0].Public = new(true)
 		s.must(s.Fleet.LaunchInstance(fixture.Ctx, careless))
 		fixture.Equal(t, "whether the path is served after the launch", true, isServed())
 		fixture.Equal(t, "the closed paths", 0, len(hosts.DescribeClosedPaths(s.View())))

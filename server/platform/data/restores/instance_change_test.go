@@ -210,7 +210,7 @@ func TestUpdateInstance_RefusesMounts(t *testing.T) {
 
 func TestUpdateInstance_ReleasesAVolumeWithItsContainer(t *testing.T) {
 	withDev(t, func(t *testing.T, s devSite) {
-		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "home:/home")))
+		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "home:/home:shared")))
 		for _, id := range []model.InstanceID{"dev", "box"} {
 			s.must(s.Fleet.StopInstance(fixture.Ctx, id))
 			s.must(s.update(id, "", "home"))
@@ -227,7 +227,7 @@ func TestRestoreInstance_LeavesSharedAndLaterVolumesAlone(t *testing.T) {
 		in := model.RestoreInstanceInput{ID: "dev"}
 		fixture.WantText(t, s.try(s.Restores.RestoreInstance(fixture.Ctx, in)), "dev has no backup")
 		s.restartWith("later:/later shared:/shared")
-		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "shared:/shared")))
+		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "shared:/shared:shared")))
 		s.must(s.Backups.BackUpInstance(fixture.Ctx, "dev"))
 		s.restartWith("", "later")
 		s.write("dev", "second")

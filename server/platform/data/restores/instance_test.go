@@ -12,7 +12,7 @@ func TestRoot_ARestoreLeavesASharedVolumeAlone(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		other := persistent("other")
 		other.Volumes = []model.VolumeMount{{Name: "home", Path: "/home"}}
-		f.must(f.Fleet.LaunchInstance(fixture.Ctx, other))
+		f.must(f.Fleet.LaunchInstance(fixture.Ctx, asSecondWriter("home", other)))
 		for _, name := range []string{"dev.root", "home"} {
 			err := errorOf(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, StopApps: true}))
 			fixture.WantText(t, err, "dev and other share home")

@@ -23,7 +23,7 @@ func TestJob_ItsVolumeBelongsToItsProject(t *testing.T) {
 			{"blog", model.VolumeMount{Name: "data", Path: "/data"}, "CONFLICT"},
 			{"blog", model.VolumeMount{Name: "data", Path: "/data", Shared: true}, ""},
 			{"blog", model.VolumeMount{Name: "data", Path: "/data", ReadOnly: true}, "VOLUME_SHARED"},
-			{"blog", model.VolumeMount{Name: "data", Path: "/other"}, "VOLUME_SHARED"},
+			{"blog", model.VolumeMount{Name: "data", Path: "/other"}, "CONFLICT"},
 			{"shop", model.VolumeMount{Name: "data", Path: "/data"}, ""},
 			{"shop", model.VolumeMount{Name: "media", Path: "/media"}, "VOLUME_SHARED"},
 			{"shop", model.VolumeMount{Name: "media", Path: "/media", ReadOnly: true}, ""},
@@ -84,7 +84,7 @@ func TestJob_AMoveTakesOnlyTheVolumesOfItsProject(t *testing.T) {
 	t.Parallel()
 	withResources(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(fixture.ShopFile("web @media"))
-		s.SetJob(dumpJob("blog", append(dataMount(), model.VolumeMount{Name: "media", Path: "/media"})...))
+		s.SetJob(dumpJob("blog", append(dataMount(), model.VolumeMount{Name: "media", Path: "/media", Shared: true})...))
 		s.RunJob()
 		s.AddDataNode(t, 4096)
 		for project, volume := range map[string]string{"shop": "media", "blog": "data"} {

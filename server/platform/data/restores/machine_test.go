@@ -15,10 +15,16 @@ import (
 
 const colleagueKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPuvzYp9dh9IqZBwjWF0egAj8hEJ5EHVO1Cxuxe9XLQz"
 
-func (s devSite) launchMachine(name, mounts string) {
+// asSecondWriter returns a launch that accepts the other writers of a volume, without declaring the volume shared.
+func asSecondWriter(volume string, in model.LaunchInstanceInput) model.LaunchInstanceInput {
+	in.Acknowledge = []string{model.WarnVolumeShared + ":" + volume}
+	return in
+}
+
+func (s devSite) launchMachine(name, mounts string, acknowledge ...string) {
 	s.t.Helper()
 	in := launchOf(name, mounts)
-	in.Persistent = true
+	in.Persistent, in.Acknowledge = true, acknowledge
 	s.must(s.Fleet.LaunchInstance(fixture.Ctx, in))
 }
 
@@ -63,7 +69,7 @@ func TestMachine_HidesItsVolumesFromAProjectOfTheirName(t *testing.T) {
 					}
 				}
 				s.restartWith("shop.data:/srv shop.both:/both")
-				s.launchMachine("bob", "shop.both:/both")
+				s.launchMachine("bob", "shop.both:/both", "VOLUME_SHARED:shop.both")
 				s.backUp()
 				s.restore()
 				if isUpgraded {
@@ -139,7 +145,9 @@ func TestKeys_AreReplacedOnceInEachCopy(t *testing.T) {
 
 		s.must(s.restoreAs("home", "any"))
 		s.must(s.restoreAs("home", "team"))
-		s.must(s.update("test", "any:/any team:/team:shared home:/original"))
+		update := model.UpdateInstanceInput{ID: "test", Volumes: parseMounts("any:/any team:/team:shared home:/original")}
+		update.Acknowledge = []string{"VOLUME_SHARED:home"}
+		s.must(s.Fleet.UpdateInstance(fixture.Ctx, update))
 		s.wantKeysReplaced("[any] []")
 	})
 }
@@ -210,5 +218,21 @@ func TestMachine_RestoresItsOwnBackupAfterARebuild(t *testing.T) {
 		fixture.WantText(t, s.try(s.Restores.RestoreVolume(fixture.Ctx, root)), "two volumes have had the name dev.root")
 		s.must(s.Restores.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "dev", IfSameInstance: true}))
 		s.want("dev", "RUNNING dev.root=rebuilt home=rebuilt")
+	})
+}
+
+// The writers of a volume were accepted once, so their recovery from a node that has left the cluster asks nothing.
+func TestMachine_IsRecoveredBesideTheOtherWriterOfItsVolume(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		s.ApplyRiskyDataApps(t, []string{model.WarnVolumeShared}, fixture.DataApp("db", "home"))
+		s.backUp()
+		s.must(s.Backups.BackUpVolume(fixture.Ctx, "home"))
+		s.Lose(0)
+		s.must(s.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
+		recoverShop(s.Cluster, t, model.RecoverProjectInput{}, "")
+
+		_, err := s.Restores.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "dev", AllowEmpty: true})
+
+		fixture.NoError(t, err)
 	})
 }

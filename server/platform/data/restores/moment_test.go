@@ -70,10 +70,10 @@ func (s devSite) restore() []model.Warning {
 
 func (s devSite) keptCopyOf(volume string) string { return s.View().VolumeRecord(volume).Kept[0].Name }
 
-func (s devSite) launchKeptRoot(mounts string) {
+func (s devSite) launchKeptRoot(mounts string, acknowledge ...string) {
 	s.must(s.Fleet.TerminateInstance(fixture.Ctx, "dev"))
 	in := launchOf("dev", mounts)
-	in.RootVolume = s.keptCopyOf("dev.root")
+	in.RootVolume, in.Acknowledge = s.keptCopyOf("dev.root"), acknowledge
 	s.must(s.Fleet.LaunchInstance(fixture.Ctx, in))
 }
 
@@ -135,7 +135,7 @@ func (s devSite) operate(operation string, prepared func()) (instance string, _ 
 		s.restore()
 		s.write("dev", "later")
 		prepared()
-		s.launchKeptRoot("")
+		s.launchKeptRoot("", "VOLUME_SHARED:disk") // box may still write to it
 		return "dev", s.warningsAbout("dev")
 	case "recovery":
 		prepared()

@@ -14,9 +14,15 @@ const ownKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPuvzYp9dh9IqZBwjWF0egAj8hEJ
 // launchWithKeys launches a persistent instance that boots, and returns the warnings of the answer.
 func (s devSite) launchWithKeys(name, mounts string, keys ...string) []model.Warning {
 	s.t.Helper()
-	s.must(s.Catalog.PutImage(fixture.Ctx, model.Image{Name: "debian", Digest: fixture.Digest("a"), Boot: true}))
 	in := launchOf(name, mounts)
-	in.Persistent, in.SSHKeys, in.Image = true, keys, "debian"
+	in.SSHKeys = keys
+	return s.launchBooting(in)
+}
+
+func (s devSite) launchBooting(in model.LaunchInstanceInput) []model.Warning {
+	s.t.Helper()
+	s.must(s.Catalog.PutImage(fixture.Ctx, model.Image{Name: "debian", Digest: fixture.Digest("a"), Boot: true}))
+	in.Persistent, in.Image = true, "debian"
 	launched, _, err := s.Fleet.LaunchInstance(fixture.Ctx, in)
 	fixture.NoError(s.t, err)
 	defer s.must(nil, 0, nil)
@@ -54,7 +60,7 @@ func TestTakeover_NeedsAnUnusedVolumeThatIsNamedWritable(t *testing.T) {
 				fixture.NoError(t, err)
 				want := fixture.When(c.owner != "bob", "!") + model.WarnVolumeTakenOver
 				s.Has(planned, want)
-				s.Has(s.launchWithKeys("bob", c.mount), want)
+				s.Has(s.launchBooting(asSecondWriter("home", launchOf("bob", c.mount))), want)
 				s.wantOwner(plan.Volumes[0].Name, c.owner)
 				s.Has(s.warningsAbout("bob"), "!"+model.WarnVolumeTakenOver)
 			})
@@ -64,7 +70,7 @@ func TestTakeover_NeedsAnUnusedVolumeThatIsNamedWritable(t *testing.T) {
 
 func TestTakeover_HappensOnlyOnRequest(t *testing.T) {
 	withDev(t, func(t *testing.T, s devSite) {
-		s.launchMachine("bob", "home:/home")
+		s.launchMachine("bob", "home:/home", "VOLUME_SHARED:home")
 		s.must(s.Fleet.TerminateInstance(fixture.Ctx, "dev"))
 		s.must(s.Fleet.RestartInstance(fixture.Ctx, "bob"))
 		s.must(s.update("bob", "home:/home")) // while it runs

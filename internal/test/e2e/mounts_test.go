@@ -92,7 +92,7 @@ func TestMounts(t *testing.T) {
 	}
 	for flag, want := range map[string]string{
 		"--volume=data:/x:shared,subpath=out/new": `"out" is a symbolic link`,
-		"--mount-file=" + conf + ":/etc":   "append the name of the file",
+		"--mount-file=" + conf + ":/etc":          "append the name of the file",
 	} {
 		said, _ := g.net.command(hostServer, service(flag[2:7], "--image", "app", flag)...).CombinedOutput()
 		says(t, string(said), want)

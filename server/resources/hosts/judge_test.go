@@ -27,7 +27,9 @@ func hostOfWeb(f *fixture.IngressCluster) *model.Host {
 	return hosts.Of(f.View(), appstate.AppAt(f.View(), "web").ID)[0]
 }
 
-func withLogin(key string) model.HostInput { return model.HostInput{Host: key, Logins: []string{"ann:secret"}} }
+func withLogin(key string) model.HostInput {
+	return model.HostInput{Host: key, Logins: []string{"ann:secret"}}
+}
 
 func declaredPublic(key string) model.HostInput { return model.HostInput{Host: key, Public: new(true)} }
 

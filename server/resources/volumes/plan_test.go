@@ -79,7 +79,7 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 		launch.Acknowledge = []string{model.WarnVolumeShared}
 		f.Launch(t, launch)
 		f.DeployText("web plain v:/v")
-		f.Has(f.Explain("web"), "web writes to the same files in the volume v as instance i-")
+		f.Has(f.Explain("web"), "web writes to the same files in the volume v as instance i-", "give the other writer")
 
 		_, _, err = f.RemoveApp(fixture.Ctx, "db")
 		fixture.NoError(t, err)

@@ -21,7 +21,9 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 	for _, line := range []string{"up --plan", "up --acknowledge PATH_OPENED"} {
 		c.muster(exit.OK, line, bypassed)
 	}
-	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "why"), "bypass the restrictions of a.internal/admin") })
+	c.until(func() bool {
+		return strings.Contains(c.muster(exit.OK, "why"), "bypass the restrictions of a.internal/admin")
+	})
 	c.onTerminal(exit.Conflict, "down", "n\n", opened, "Continue?")
 	c.onTerminal(exit.Conflict, "rm shop/web", "n\n", opened, "Continue?")
 	c.muster(exit.Conflict, "down --yes", opened, "needs --acknowledge PATH_OPENED:a.internal/admin")

@@ -17,8 +17,10 @@ type BackupOptions struct {
 	Every  time.Duration // interval; default: 6 h
 	Keep   int           // number of retained backups; default: 28
 	Images bool          // include the archives of images; default: false
-	// EncryptTo has public keys of age, separated by commas; default: backups are not encrypted.
+	// EncryptTo has public keys of age, separated by commas; default: the cluster's backup key encrypts the backups.
 	EncryptTo string
+	// Plain writes backups without encryption; default: false.
+	Plain bool
 	// SkipImages omits the built and imported images in use; default: without Images, they are stored beside the
 	// backups, once each.
 	SkipImages bool
@@ -37,6 +39,9 @@ func (o BackupOptions) extent() backups.Extent {
 }
 
 func (o BackupOptions) recipients() (backup.Recipients, error) {
+	if o.Plain && o.EncryptTo != "" {
+		return nil, model.InvalidField("backup-plain", "it cannot be combined with --backup-encrypt-to; give only one")
+	}
 	all, err := backup.ParseRecipients(o.EncryptTo)
 	if err != nil {
 		return nil, model.InvalidField("backup-encrypt-to", "%v", err)
@@ -90,6 +95,7 @@ func (t *leaderTerm) openBackups(ctx context.Context) (err error) {
 		Keep:         o.Backup.Keep,
 		Extent:       o.Backup.extent(),
 		EncryptTo:    o.Backup.EncryptTo,
+		Plain:        o.Backup.Plain,
 		Settings:     o.Backup.Settings,
 		VolumesTo:    o.VolumeBackupTo,
 		Repositories: t.repositories,

@@ -105,5 +105,6 @@ func (o Options) shared() map[string]string {
 		"registration-publish": o.Feed.Publish, "registration-stream": o.Feed.Stream,
 		"nats-url": set(o.Feed.URL + o.Feed.Context), "nats-listen": set(o.Feed.Listen),
 		"nats-token-file": hashed(token), "backup-encrypt-to": hashed(o.Backup.EncryptTo),
+		"backup-plain": fmt.Sprint(o.Backup.Plain),
 	}
 }

@@ -89,7 +89,8 @@ func Decrypt(from io.Reader, identity []byte, passphrase string) (_ io.Reader, e
 		all = append(all, known)
 	}
 	if len(all) == 0 {
-		return nil, model.Errorf(model.Invalid, "the backup is encrypted: give --identity or --passphrase-file")
+		return nil, model.Errorf(model.Invalid,
+			"the backup is encrypted: give --identity, or --passphrase-file with the backup key or the passphrase")
 	}
 	plain, err := age.Decrypt(source, all...)
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {

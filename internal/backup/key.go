@@ -32,12 +32,15 @@ func CipherForKey(key, cluster string) (Cipher, error) {
 	}
 	c := Cipher{Passphrase: hex.EncodeToString(derived)}
 	c.Salt = c.Passphrase
-	if c.Backup, err = withWork(key, keyWork); err != nil {
+	if c.Backup, err = ForKey(key); err != nil {
 		return c, err
 	}
 	c.Files, err = withWork(c.Passphrase, 1)
 	return c, err
 }
+
+// ForKey returns the recipient that knows the backup key of a cluster. The key is the passphrase of age.
+func ForKey(key string) (Recipients, error) { return withWork(key, keyWork) }
 
 func withWork(passphrase string, work int) (Recipients, error) {
 	r, err := age.NewScryptRecipient(passphrase)

@@ -67,3 +67,18 @@ func (s *Store) SaveVolumeBackupTarget(ctx context.Context, settings string) err
 	err := s.writeText(ctx, secretColumn(), volumeTargetName, settings)
 	return s.refused("store the destination of volume backups", err)
 }
+
+// backupSeriesName is the row that the backups of --backup-to keep among the secrets of the cluster.
+const backupSeriesName = "backup-series"
+
+// BackupSeries returns the text of the last SaveBackupSeries, or "" if there was none.
+func (s *Store) BackupSeries(ctx context.Context) (string, error) {
+	record, err := s.readText(ctx, secretColumn(), backupSeriesName)
+	return record, s.refused("read how scheduled backups are encrypted", err)
+}
+
+// SaveBackupSeries adds or replaces the record of the server's scheduled backups. It causes no revision.
+func (s *Store) SaveBackupSeries(ctx context.Context, record string) error {
+	err := s.writeText(ctx, secretColumn(), backupSeriesName, record)
+	return s.refused("store how scheduled backups are encrypted", err)
+}

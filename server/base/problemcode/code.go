@@ -59,6 +59,9 @@ const (
 	// BackupsInherited is the code of the notice that backups from before a restore of the server take space, and never
 	// expire.
 	BackupsInherited = "BACKUPS_INHERITED"
+	// BackupsNotEncrypted is the code of the notice that the backups of `--backup-to` are plain, although nobody has
+	// chosen that with `--backup-plain`.
+	BackupsNotEncrypted = "BACKUPS_NOT_ENCRYPTED"
 	// ForwardingNotChosen: an upgraded cluster still has the forwarding mode `all`, and no ADMIN has chosen a mode.
 	ForwardingNotChosen = "FORWARDING_NOT_CHOSEN"
 	// Drill is the code of the notice that the cluster was recovered with `--drill`, so all projects are isolated.

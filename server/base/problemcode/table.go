@@ -170,6 +170,7 @@ var table = map[model.ConditionName]row{
 	AppUnhealthy:                  {},
 	AuthMissing:                   {traits: KnownAtStart},
 	BackupsInherited:              {},
+	BackupsNotEncrypted:           {},
 	Drill:                         {},
 	FollowingFailed:               {},
 	ForwardingNotChosen:           {traits: KnownAtStart},

@@ -26,6 +26,16 @@ func (b lateBackups) Late() (reason string, since time.Time) {
 	return reason, time.Now()
 }
 
+// plainBackups are backups of the server that are not encrypted while isPlain is set.
+type plainBackups struct {
+	*fixture.SlowArchive
+	isPlain *atomic.Bool
+}
+
+func (b plainBackups) PlainSeries() (place string, isInherited bool) {
+	return fixture.When(b.isPlain.Load(), "/srv/backup"), true
+}
+
 // expiringAuthority is a certificate authority that expires in an hour while expires is set.
 type expiringAuthority struct {
 	base.Certificates

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
@@ -30,6 +31,7 @@ type Options struct {
 	Keep      int
 	Extent    Extent
 	EncryptTo string
+	Plain     bool
 	Settings  string
 
 	VolumesTo    string              // --volume-backup-to
@@ -45,6 +47,9 @@ type Backups struct {
 	recovery *inventory.Recovery // nil: none has created the data directory
 	written  backup.Series       // by the last call of Write that succeeded
 	checker  restore.Checker     // of the last call of RemoveIfDamaged
+
+	// encryption is that of the newest backup at the target, or before one was written, the first that was chosen.
+	encryption atomic.Pointer[encryption]
 
 	mu   sync.Mutex
 	last *model.Backup

@@ -19,8 +19,8 @@ const (
 	lastBackupRetry  = 10 * time.Minute
 )
 
-// epochPoll is the interval at which the schedule looks for a new epoch.
-const epochPoll = 2 * time.Second
+// changePoll is the interval at which the schedule looks for a new epoch or backup key.
+const changePoll = 2 * time.Second
 
 type backupFailure struct {
 	place string
@@ -82,14 +82,15 @@ func (b *Backups) noteAttempt(f *backupFailure, place string, err error) {
 	f.place, f.err = place, err
 }
 
-// Run writes a backup whenever the newest one of this epoch is older than the interval, until ctx ends.
+// Run writes a backup whenever the newest one of this epoch is older than the interval or lacks the present backup key,
+// until ctx ends.
 func (b *Backups) Run(ctx context.Context) error {
 	if b.target == nil {
 		return nil
 	}
 	retry := delay.Backoff{First: min(firstBackupRetry, b.Every), Max: lastBackupRetry}
 	for {
-		epoch := b.Registry.Insight.ServerInfo().Epoch
+		epoch, key := b.Registry.Insight.ServerInfo().Epoch, b.Registry.Backups.Key()
 		wait, err := b.step(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -101,22 +102,23 @@ func (b *Backups) Run(ctx context.Context) error {
 		} else {
 			retry.Reset()
 		}
-		if !b.sleep(ctx, wait, epoch) {
+		if !b.sleep(ctx, wait, epoch, key) {
 			return nil
 		}
 	}
 }
 
-// sleep waits for the given time, or until a node's report has ended the epoch. It returns false when ctx ends.
-func (b *Backups) sleep(ctx context.Context, wait time.Duration, epoch string) bool {
+// sleep waits for the given time, or until a node's report has ended the epoch, or the backup key has changed. It
+// returns false when ctx ends.
+func (b *Backups) sleep(ctx context.Context, wait time.Duration, epoch, key string) bool {
 	due := time.After(wait)
-	for b.Registry.Insight.ServerInfo().Epoch == epoch {
+	for b.Registry.Insight.ServerInfo().Epoch == epoch && b.Registry.Backups.Key() == key {
 		select {
 		case <-ctx.Done():
 			return false
 		case <-due:
 			return true
-		case <-time.After(epochPoll):
+		case <-time.After(changePoll):
 		}
 	}
 	return true
@@ -130,18 +132,24 @@ func (b *Backups) step(ctx context.Context) (wait time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if age := time.Since(newest); age < every {
-		return every - age, nil
-	}
-	recipients, err := backup.ParseRecipients(b.EncryptTo)
+	chosen, err := b.chooseEncryption(ctx, series)
 	if err != nil {
 		return 0, err
 	}
-	cipher := backup.Cipher{Backup: recipients, Files: recipients, Salt: b.EncryptTo}
-	order := backupOrder{series: series, cipher: cipher, extent: b.Extent}
-	order.settings = b.Settings
-	_, err = b.extendSeries(ctx, order)
-	return every, err
+	b.encryption.CompareAndSwap(nil, &chosen)
+	hasNewKey := b.encryption.Load().key != chosen.key
+	if age := time.Since(newest); age < every && !hasNewKey {
+		return every - age, nil
+	}
+	order := backupOrder{series: series, extent: b.Extent, settings: b.Settings}
+	if order.cipher, err = chosen.cipher(series.Cluster); err != nil {
+		return 0, err
+	}
+	if _, err := b.extendSeries(ctx, order); err != nil {
+		return 0, err
+	}
+	b.encryption.Store(&chosen)
+	return every, nil
 }
 
 // backupOrder describes the next backup of a series.

@@ -34,8 +34,11 @@ the archives of images too. It has no data of volumes, and no disks of instances
 muster backup setup also backs up the volumes.
 
 The server stays available. An existing file is replaced once the new backup is complete
-and verified. Anyone who can read a backup can take over the cluster and read its secrets:
-encrypt it with --encrypt-to or --passphrase-file.`
+and verified.
+
+Anyone who can read a backup can take over the cluster and read its secrets. So the backup
+is encrypted with the cluster's backup key, unless you give --encrypt-to, --passphrase-file
+or --plain. Without these flags, a cluster that has no backup key gets a plain backup.`
 
 const backupCreateExamples = `  muster backup create /srv/backup/muster.backup
   muster backup create - | ssh backup.example 'cat >muster.backup'`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/text/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 const maxKeyFileBytes = 1 << 20
@@ -23,6 +25,7 @@ type backupKeys struct {
 	recipients     []string
 	identityFile   string
 	passphraseFile string
+	plain          bool
 	identity       []byte // the content of identityFile, after open
 }
 
@@ -30,12 +33,14 @@ func (k *backupKeys) declareForWriting(f *pflag.FlagSet) {
 	k.flags = f
 	f.StringArrayVar(&k.recipients, "encrypt-to", nil, "encrypt for a `RECIPIENT` of age (age1…); may be repeated")
 	f.StringVar(&k.passphraseFile, "passphrase-file", "", "encrypt with the passphrase in the first line of `FILE`")
+	f.BoolVar(&k.plain, "plain", false, "don't encrypt the backup")
 }
 
 func (k *backupKeys) declareForReading(f *pflag.FlagSet) {
 	k.flags = f
 	f.StringVar(&k.identityFile, "identity", "", "`FILE` with the private key of age, for an encrypted backup")
-	f.StringVar(&k.passphraseFile, "passphrase-file", "", "`FILE` with the passphrase of an encrypted backup")
+	f.StringVar(&k.passphraseFile, "passphrase-file", "",
+		"`FILE` with the backup key or the passphrase of an encrypted backup")
 }
 
 func (k *backupKeys) readPassphrase() (string, error) {
@@ -51,11 +56,19 @@ func (k *backupKeys) readPassphrase() (string, error) {
 	return line, nil
 }
 
+// isChosen reports whether a flag says how a new backup is encrypted.
+func (k *backupKeys) isChosen() bool {
+	return k.plain || len(k.recipients) > 0 || k.flags.Changed("passphrase-file")
+}
+
+// parseRecipients returns the recipients that the flags choose, and none for --plain.
 func (k *backupKeys) parseRecipients() (backup.Recipients, error) {
 	passphrase, err := k.readPassphrase()
 	switch {
 	case err != nil || passphrase == "" && len(k.recipients) == 0:
 		return nil, err
+	case k.plain:
+		return nil, exit.UsageError("--plain cannot be combined with --encrypt-to or --passphrase-file; give only one")
 	case len(k.recipients) == 0:
 		return backup.ForPassphrase(passphrase)
 	case passphrase != "":
@@ -69,11 +82,35 @@ func (k *backupKeys) parseRecipients() (backup.Recipients, error) {
 	return all, nil
 }
 
-// receive is receiveBackup with encryption.
+// fetchBackupKey returns the recipient that knows the cluster's backup key, or none if the cluster has no such key.
+func fetchBackupKey(ctx context.Context, cli *kit.CLI) (backup.Recipients, error) {
+	api, err := cli.Connect()
+	if err != nil {
+		return nil, err
+	}
+	key, err := api.RevealVolumeBackupKey(ctx, "muster backup create")
+	switch model.CodeOf(err) {
+	case model.NotFound:
+		return nil, nil
+	case model.Unavailable: // the server may be unable to write the audit, and still able to send a backup
+		return nil, fmt.Errorf("cannot get the backup key (--encrypt-to and --passphrase-file need none): %w", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return backup.ForKey(key)
+}
+
+// receive is receiveBackup with encryption: as the flags choose, or else with the cluster's backup key if it has one.
 func (k *backupKeys) receive(
 	ctx context.Context, cli *kit.CLI, to io.Writer, images bool,
 ) (m *backup.Manifest, size int64, err error) {
-	recipients, err := k.parseRecipients()
+	var recipients backup.Recipients
+	if k.isChosen() {
+		recipients, err = k.parseRecipients()
+	} else {
+		recipients, err = fetchBackupKey(ctx, cli)
+	}
 	if err != nil {
 		return nil, 0, err
 	}
@@ -81,10 +118,17 @@ func (k *backupKeys) receive(
 		m, size, err = receiveBackup(ctx, cli, w, images)
 		return err
 	})
-	if err == nil && m.HasKey && len(recipients) == 0 {
-		cli.Notify("warning: the backup includes the key of its secrets; use --encrypt-to or --passphrase-file")
+	if err != nil || k.isChosen() {
+		return m, size, err
 	}
-	return m, size, err
+	if len(recipients) == 0 {
+		cli.Notify("warning: the backup is not encrypted, so whoever reads it can take over the cluster; " +
+			"run muster volume key create first, or use --encrypt-to or --passphrase-file")
+	} else {
+		cli.Notify("the backup is encrypted with the backup key, which a restore needs: " +
+			"keep the output of muster volume key show outside of the cluster")
+	}
+	return m, size, nil
 }
 
 // open is openBackup with decryption.

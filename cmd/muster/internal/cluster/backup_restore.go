@@ -61,7 +61,8 @@ As soon as their nodes report, instances from the backup are managed again, with
 same ids. Instances launched after the backup continue to run and are listed as UNKNOWN
 with new ids: adopt or terminate them.`
 
-const backupRestoreExamples = `  muster backup restore /srv/backup/muster.backup --data-dir /var/lib/muster-server`
+const backupRestoreExamples = `  muster backup restore /srv/backup/muster.backup --passphrase-file backup.key \
+    --data-dir /var/lib/muster-server`
 
 func backupRestoreCommand(cli *kit.CLI) *cobra.Command {
 	dir := server.DefaultDataDir

@@ -254,7 +254,8 @@ func backupFlags(f *pflag.FlagSet, o *server.BackupOptions) {
 	f.DurationVar(&o.Every, "backup-every", o.Every, "interval between scheduled backups")
 	f.IntVar(&o.Keep, "backup-keep", o.Keep, "number of scheduled backups to keep; older ones are deleted")
 	f.StringVar(&o.EncryptTo, "backup-encrypt-to", "",
-		"encrypt scheduled backups for these `RECIPIENTS` of age (age1…), separated by commas")
+		"`RECIPIENTS` of age (age1…), separated by commas, that replace the backup key for --backup-to")
+	f.BoolVar(&o.Plain, "backup-plain", false, "don't encrypt the backups of --backup-to")
 	f.BoolVar(&o.Images, "backup-images", false, "include all images in each backup of --backup-to")
 	f.BoolVar(&o.SkipImages, "backup-skip-images", false,
 		"don't store built and imported images beside the backups of --backup-to")

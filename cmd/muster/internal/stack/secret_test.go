@@ -44,7 +44,7 @@ secrets:
 	identity, err := age.GenerateX25519Identity()
 	check(t, err)
 	c.write("identity", identity.String())
-	c.muster(exit.OK, "backup create plain", "includes the key of its secrets")
+	c.muster(exit.OK, "backup create plain", "the backup is not encrypted")
 	c.muster(exit.OK, "encryption enable --plan", "SECRETS_ONLY")
 	c.muster(exit.OK, "encryption enable", "ON since", "the file from muster backup create")
 	c.muster(exit.Usage, "backup create safe --encrypt-to=", "is not a public key")

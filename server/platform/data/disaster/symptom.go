@@ -46,7 +46,7 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	if base.IsDrill(v) {
 		return nil
 	}
-	found = r.failureSymptoms(v, s)
+	found = append(r.failureSymptoms(v, s), r.plainSeriesSymptoms()...)
 	if s.inspectedAt.IsZero() {
 		return found
 	}

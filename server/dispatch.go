@@ -89,7 +89,7 @@ func otherLeader(g *quorum.Group) (quorum.Peer, context.Context, bool) {
 	return leader, contact, leader.ID != "" && leader.ID != g.Self().ID && !leader.ID.VoteOnly()
 }
 
-// readyAsMember returns nil if this server leads or forwards to a leader.
+// readyAsMember returns nil if this server leads or forwards to a leader, and that leader can store changes.
 func (s *Server) readyAsMember(g *quorum.Group) error {
 	if t := s.leading(); t != nil {
 		return t.ready()
@@ -99,7 +99,7 @@ func (s *Server) readyAsMember(g *quorum.Group) error {
 	} else if !known || !g.Reaches(leader) {
 		return errors.New(g.NoLeader().Message)
 	}
-	return nil
+	return g.LeaderFailure()
 }
 
 func (s *Server) serveByLeader(w http.ResponseWriter, r *http.Request, g *quorum.Group) {

@@ -141,6 +141,7 @@ func (m *members) watch(ctx context.Context) error {
 }
 
 func (m *members) refresh() {
+	m.leadership.Load().SetFailure(m.t.registry.Insight.StorageFailure())
 	before := cmp.Or(m.seen.Load(), &membersSeen{})
 	now := m.look(before)
 	if m.seen.Store(now); now.header != before.header {

@@ -233,7 +233,7 @@ func (t *leaderTerm) ready() error {
 	if t.stopping.Load() {
 		return errors.New("the server is stopping")
 	}
-	if err := t.registry.Ready(); err != nil {
+	if err := t.registry.Insight.StorageFailure(); err != nil { // first, because writable can hang with the disk
 		return err
 	}
 	return writable(t.options.DataDir)

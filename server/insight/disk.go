@@ -1,7 +1,9 @@
 package insight
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -26,6 +28,34 @@ func (r *Area) Disk() model.Disk {
 	r.disk.mu.Lock()
 	defer r.disk.mu.Unlock()
 	return r.disk.disk
+}
+
+// StorageFailure returns why the server cannot store changes, or nil. It never waits for the disk.
+func (r *Area) StorageFailure() error {
+	if condition := r.diskCondition(); condition != nil && condition.Name == model.DiskFailed {
+		return errors.New(condition.Reason)
+	}
+	return r.Ready()
+}
+
+// diskCondition returns DISK_FAILED, DISK_LOW or nil. It looks for a hanging write itself, because watchDisk may hang
+// on the same disk.
+func (r *Area) diskCondition() *model.Condition {
+	waited := r.Store.HangsFor()
+	if waited == 0 {
+		return r.disk.condition()
+	}
+	cause := "the disk of " + cmp.Or(r.Disk().Path, "the data directory") + " does not respond"
+	if len(r.ListServers()) > 1 {
+		cause += ", or too few of the other servers store the write"
+	}
+	return &model.Condition{
+		Name:   model.DiskFailed,
+		Status: model.Holds,
+		Since:  state.Stamp(r.Opts.Now().Add(-waited)).Truncate(time.Second),
+		Reason: "a write hangs: " + cause + "; mutations are refused, and the health that nodes and services show " +
+			"may be out of date. Instances and services continue",
+	}
 }
 
 // watchDisk checks the disk of the store until ctx ends.

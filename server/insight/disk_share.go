@@ -10,6 +10,9 @@ func (f facts) ServerDiskShare() explain.DiskShare {
 		return explain.DiskShare{}
 	}
 	disk := f.Disk()
+	if f.Store.HangsFor() > 0 { // measuring the directory would hang too
+		return explain.DiskShare{Path: disk.Path, Hangs: true}
+	}
 	return explain.DiskShare{Path: disk.Path, Own: f.Store.DataSize(), Used: disk.Size - disk.Free}
 }
 

@@ -40,16 +40,16 @@ func lastUntil(tx *gorm.DB, above, head int64, at time.Time) (last stamped, err 
 
 // PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: changes of that
 // time may have been deleted.
-func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p model.Position, err error) {
-	err = s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
+func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (model.Position, error) {
+	p, err := s.readLog(ctx, func(tx *gorm.DB, c counter, p *model.Position) error {
 		last, err := lastUntil(tx, max(c.Floor-1, 0), c.Revision, at)
-		p = model.Position{Revision: last.Revision, Tag: last.Batch}
+		*p = model.Position{Revision: last.Revision, Tag: last.Batch}
 		if err != nil || p.Revision > 0 || c.Floor == 0 {
 			return err
 		}
 		// The change at the floor is deleted if it deleted its object. It was at most as late as the compaction.
 		if c.Floor == c.Revision && time.Since(at) < time.Minute {
-			p = c.floor()
+			*p = c.floor()
 			return nil
 		}
 		e := model.Errorf(model.Compacted, "the change log begins after %s: choose a later time, or keep more "+
@@ -66,15 +66,14 @@ func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p model.Posit
 // NewestChanges returns the newest change up to a revision of each object that existed then, without keys and tokens.
 // COMPACTED: the revision is below the floor.
 func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*model.Change, error) {
-	var changes []*model.Change
-	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
+	changes, err := s.readLog(ctx, func(tx *gorm.DB, c counter, changes *[]*model.Change) error {
 		if revision < c.Floor {
 			return s.compacted(revision, c)
 		}
 		return tx.Where(`revision IN (
 			SELECT max(revision) FROM changes INDEXED BY changes_object
 			WHERE revision <= ? GROUP BY object_id)`, revision).
-			Where("NOT deleted AND kind NOT IN ?", internalKinds).Find(&changes).Error
+			Where("NOT deleted AND kind NOT IN ?", internalKinds).Find(changes).Error
 	})
 	return s.decoded(changes, err)
 }
@@ -84,8 +83,7 @@ func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*model.Cha
 func (s *Store) ChangesBefore(
 	ctx context.Context, f model.TimelineFilter, before int64, limit int,
 ) ([]*model.Change, error) {
-	changes := []*model.Change{}
-	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
+	changes, err := s.readLog(ctx, func(tx *gorm.DB, c counter, changes *[]*model.Change) error {
 		var from, to stamped
 		var err error
 		if to.Revision = c.Revision; f.Until != nil {
@@ -108,7 +106,7 @@ func (s *Store) ChangesBefore(
 		if f.Text != nil {
 			q = q.Where("instr(lower("+searchedText+"), lower(?)) > 0", *f.Text)
 		}
-		return q.Order("revision DESC").Limit(limit).Find(&changes).Error
+		return q.Order("revision DESC").Limit(limit).Find(changes).Error
 	})
 	return s.decoded(changes, err)
 }
@@ -142,9 +140,5 @@ func (s *Store) AuditMatching(
 		const text = "action || ' ' || target || ' ' || outcome || ' ' || reason || ' ' || name"
 		q = q.Where("instr(lower("+text+"), lower(?)) > 0", *f.Text)
 	}
-	var entries []*model.AuditEntry
-	if err := q.Order("id DESC").Limit(limit).Find(&entries).Error; err != nil {
-		return nil, s.refused("read the audit", err)
-	}
-	return entries, nil
+	return s.findAudit(q.Order("id DESC").Limit(limit))
 }

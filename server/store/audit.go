@@ -15,8 +15,12 @@ func (s *Store) AuditBefore(ctx context.Context, f *model.AuditFilter, before in
 	if before > 0 {
 		q = q.Where("id < ?", before)
 	}
-	var entries []*model.AuditEntry
-	if err := filtered(q, f).Find(&entries).Error; err != nil {
+	return s.findAudit(filtered(q, f))
+}
+
+func (s *Store) findAudit(q *gorm.DB) ([]*model.AuditEntry, error) {
+	entries, err := s.read(func(entries *[]*model.AuditEntry) error { return q.Find(entries).Error })
+	if err != nil {
 		return nil, s.refused("read the audit", err)
 	}
 	return entries, nil

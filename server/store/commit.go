@@ -34,7 +34,7 @@ func (s *Store) Commit(ctx context.Context, b *model.Batch) error {
 	}
 	defer s.unlockWrites()
 	if s.log != nil {
-		err = s.propose(ctx, func(tx *gorm.DB) error { return s.write(tx, b, changes) })
+		err = s.propose(ctx, partsKeptBy(b), func(tx *gorm.DB) error { return s.write(tx, b, changes) })
 		if err == nil || errors.Is(err, model.ErrOutcomeUnknown) {
 			return err
 		}

@@ -13,9 +13,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// CheckDisk returns the free space of the data directory's disk, and whether the database can be written. After a write
-// failed because of the disk, each call tries a small write until one succeeds.
+// errDiskFull is the error that SQLite returns for a full disk.
+var errDiskFull error = sqlite3.Error{Code: sqlite3.ErrFull}
+
+// CheckDisk returns the free space of the data directory's disk, and whether the database can be written. A full disk
+// counts as failed once ordinary requests have spent their share of the reserve, although other writes still succeed.
+// After a write failed because of the disk, each call tries a small write until one succeeds.
 func (s *Store) CheckDisk(ctx context.Context) (model.Disk, error) {
+	defer s.beginCall()()
 	d := model.Disk{Path: s.o.Dir}
 	var disk unix.Statfs_t
 	if err := unix.Statfs(s.o.Dir, &disk); err != nil {
@@ -26,6 +31,10 @@ func (s *Store) CheckDisk(ctx context.Context) (model.Disk, error) {
 	if disk.Flags&unix.ST_RDONLY != 0 {
 		d.Failure = "the disk of " + s.o.Dir +
 			" is mounted read-only; see the kernel's log for the reason, repair it and mount it writable"
+		return d, nil
+	}
+	if diskreserve.IsExhausted(s.o.Dir, growth, keptByRequests) {
+		d.Failure = s.transient(errDiskFull)
 		return d, nil
 	}
 	if !s.diskFailed.Load() {

@@ -11,7 +11,8 @@ import (
 )
 
 // On a full disk, ordinary requests fail first, then background work such as health changes, and last the requests that
-// free space. The server still starts after all of them. An app takes all free space after each step.
+// free space. The server still starts after all of them. An app takes all free space after each step. The disk counts
+// as failed from the first refusal of a request.
 func TestDiskReserve_LastsForHealthForFreeingSpaceAndForAStart(t *testing.T) {
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 1200)
@@ -33,6 +34,17 @@ func TestDiskReserve_LastsForHealthForFreeingSpaceAndForAStart(t *testing.T) {
 	act := func(action string) []*model.AuditEntry {
 		return []*model.AuditEntry{{At: epochStart(), Action: action, Outcome: model.AuditDone}}
 	}
+	hasFailed := func() bool {
+		disk, err := s.CheckDisk(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return disk.Failure != ""
+	}
+	smalldisk.Fill(t, dir+"/app")
+	if hasFailed() {
+		t.Error("the disk counts as failed, although its reserve is whole")
+	}
 	for _, writer := range []struct {
 		name  string
 		audit []*model.AuditEntry
@@ -49,6 +61,9 @@ func TestDiskReserve_LastsForHealthForFreeingSpaceAndForAStart(t *testing.T) {
 		}
 		if model.CodeOf(err) != model.Unavailable || nodes-before < 20 {
 			t.Fatalf("%s ended after %d commits: %v", writer.name, nodes-before, err)
+		}
+		if !hasFailed() {
+			t.Errorf("the disk does not count as failed, although %s are refused", writer.name)
 		}
 	}
 	for range 2 {

@@ -38,16 +38,14 @@ func TestStore_CheckDisk(t *testing.T) {
 	if err := os.WriteFile(fill, make([]byte, 8<<20), 0o600); err == nil {
 		t.Fatal("8 MiB fitted beside the database")
 	}
-	check("before anything was written", true, false)
+	check("before anything was written", true, true)
 	big := aNode(1)
 	big.Labels["text"] = strings.Repeat("x", 1<<20)
 	err := s.Commit(t.Context(), j.batch(big))
 	if model.CodeOf(err) != model.Unavailable {
 		t.Fatalf("a commit without room: %v", err)
 	}
-	if d, err := s.CheckDisk(t.Context()); err != nil || !d.Low() {
-		t.Errorf("after a commit failed: %+v, %v", d, err)
-	}
+	check("after a commit failed", true, true)
 	if err := os.Remove(fill); err != nil {
 		t.Fatal(err)
 	}

@@ -15,12 +15,11 @@ import (
 // beginning, which gives the changes that compaction retained. Any other revision below the floor returns COMPACTED,
 // because changes after it may be missing.
 func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error) {
-	var changes []*model.Change
-	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
+	changes, err := s.readLog(ctx, func(tx *gorm.DB, c counter, changes *[]*model.Change) error {
 		if after != 0 && after < c.Floor {
 			return s.compacted(after, c)
 		}
-		return tx.Where("revision > ?", after).Order("revision").Limit(limit).Find(&changes).Error
+		return tx.Where("revision > ?", after).Order("revision").Limit(limit).Find(changes).Error
 	})
 	return s.decoded(changes, err)
 }
@@ -36,10 +35,11 @@ func (s *Store) compacted(after int64, c counter) error {
 // ChangesOfAfter returns up to limit changes of one object after a revision, oldest first. Below the floor, only those
 // that compaction retained exist.
 func (s *Store) ChangesOfAfter(ctx context.Context, objectID string, after int64, limit int) ([]*model.Change, error) {
-	var changes []*model.Change
-	err := s.history.WithContext(ctx).
-		Where("object_id = ? AND revision > ?", objectID, after).
-		Order("revision").Limit(limit).Find(&changes).Error
+	changes, err := s.read(func(changes *[]*model.Change) error {
+		return s.history.WithContext(ctx).
+			Where("object_id = ? AND revision > ?", objectID, after).
+			Order("revision").Limit(limit).Find(changes).Error
+	})
 	return s.decoded(changes, err)
 }
 
@@ -51,12 +51,13 @@ func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
 	// A window function would read every change of each object. This reads only n.
-	var changes []*model.Change
-	err = s.history.WithContext(ctx).Raw(`
-		SELECT changes.* FROM (SELECT DISTINCT value AS id FROM json_each(?)) AS object
-		JOIN changes ON changes.revision IN (
-			SELECT revision FROM changes WHERE object_id = object.id ORDER BY revision DESC LIMIT ?)
-		ORDER BY changes.revision DESC`, string(ids), n).Scan(&changes).Error
+	changes, err := s.read(func(changes *[]*model.Change) error {
+		return s.history.WithContext(ctx).Raw(`
+			SELECT changes.* FROM (SELECT DISTINCT value AS id FROM json_each(?)) AS object
+			JOIN changes ON changes.revision IN (
+				SELECT revision FROM changes WHERE object_id = object.id ORDER BY revision DESC LIMIT ?)
+			ORDER BY changes.revision DESC`, string(ids), n).Scan(changes).Error
+	})
 	if _, err := s.decoded(changes, err); err != nil {
 		return nil, err
 	}
@@ -70,12 +71,13 @@ func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map
 // PositionAt returns the position of a revision, with the tag of the batch that wrote it. It returns false when the log
 // does not have the revision or it is below the floor.
 func (s *Store) PositionAt(ctx context.Context, revision int64) (model.Position, bool, error) {
-	var found []model.Position
-	err := s.history.WithContext(ctx).Raw(`
-		SELECT floor AS revision, floor_batch AS tag FROM counter WHERE floor = @revision
-		UNION ALL
-		SELECT revision, batch FROM changes WHERE revision = @revision AND revision > (SELECT floor FROM counter)`,
-		sql.Named("revision", revision)).Scan(&found).Error
+	found, err := s.read(func(found *[]model.Position) error {
+		return s.history.WithContext(ctx).Raw(`
+			SELECT floor AS revision, floor_batch AS tag FROM counter WHERE floor = @revision
+			UNION ALL
+			SELECT revision, batch FROM changes WHERE revision = @revision AND revision > (SELECT floor FROM counter)`,
+			sql.Named("revision", revision)).Scan(found).Error
+	})
 	if err != nil {
 		return model.Position{}, false, s.refused("read the log", err)
 	}

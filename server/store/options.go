@@ -47,7 +47,7 @@ type Options struct {
 // Point is a step at which Options.Fault can inject an error.
 type Point string
 
-// The points of a commit, in their order, and the point of a compaction.
+// The points of a commit, in their order, and the points of a compaction and of a read.
 const (
 	BeforeWrite  Point = "before-write"  // the transaction has begun
 	BeforeCommit Point = "before-commit" // all rows are written
@@ -55,6 +55,7 @@ const (
 	AfterCommit  Point = "after-commit"  // committed, but the result is lost
 	Verify       Point = "verify"        // before the counter is read after a failed COMMIT
 	BeforeSweep  Point = "before-sweep"  // before the next part of the log is compacted; no transaction is open
+	BeforeRead   Point = "before-read"   // before the log or the audit is read
 )
 
 func (o Options) withDefaults() Options {

@@ -11,6 +11,7 @@ import (
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -23,7 +24,7 @@ type Log interface {
 
 // Replicate sends all later writes through a log, which passes them to Apply on each server.
 func (s *Store) Replicate(log Log) {
-	s.writing <- struct{}{}
+	_ = s.lockWrites(context.Background()) // it fails only if the context ends
 	defer s.unlockWrites()
 	s.log = log
 }
@@ -35,8 +36,8 @@ func (s *Store) Format() int64 { return s.format }
 func (s *Store) Applied() uint64 { return s.applied.Load() }
 
 // propose tries a transaction, rolls it back, and appends its statements to the log. So the log gets nothing that the
-// database refuses. The caller holds s.writing.
-func (s *Store) propose(ctx context.Context, do func(*gorm.DB) error) error {
+// database refuses. It leaves keep parts of the disk's reserve. The caller holds s.writing.
+func (s *Store) propose(ctx context.Context, keep int, do func(*gorm.DB) error) error {
 	e, err := s.try(ctx, do)
 	if err != nil {
 		return err
@@ -44,6 +45,11 @@ func (s *Store) propose(ctx context.Context, do func(*gorm.DB) error) error {
 	encoded, err := e.encode()
 	if err != nil {
 		return err
+	}
+	// A leader that cannot store an entry loses its leadership. If no other server can take over, nobody would answer
+	// queries or send the alert. The entry is written twice: to the log, and to the database.
+	if !diskreserve.MakeRoom(s.o.Dir, growth+2*int64(len(encoded)), keep) {
+		return errDiskFull
 	}
 	return s.log.Append(ctx, encoded)
 }

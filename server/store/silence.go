@@ -27,6 +27,7 @@ type silence struct {
 // SaveSilence stores how long nodes have been silent, for the next start of the server. The file is outside of the
 // database and not synced. If it is missing after a power failure, every node gets the whole start-up grace.
 func (s *Store) SaveSilence(at time.Time, nodes map[model.NodeUID]time.Duration) error {
+	defer s.beginCall()()
 	self := s.self.Load()
 	text, err := json.Marshal(silence{self.term, self.epoch, at, nodes})
 	if err != nil {
@@ -42,6 +43,7 @@ func (s *Store) SaveSilence(at time.Time, nodes map[model.NodeUID]time.Duration)
 
 // EndSilence removes nodes from the data that SaveSilence stored, by appending their uids to the file.
 func (s *Store) EndSilence(nodes []model.NodeUID) error {
+	defer s.beginCall()()
 	file, err := os.OpenFile(filepath.Join(s.o.Dir, silenceName), os.O_WRONLY|os.O_APPEND, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

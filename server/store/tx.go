@@ -15,13 +15,17 @@ const countWrite = "UPDATE counter SET writes = writes + 1"
 func (s *Store) lockWrites(ctx context.Context) error {
 	select {
 	case s.writing <- struct{}{}:
+		s.endWrite = s.beginCall()
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (s *Store) unlockWrites() { <-s.writing }
+func (s *Store) unlockWrites() {
+	s.endWrite()
+	<-s.writing
+}
 
 // exec runs one statement as tx does.
 func (s *Store) exec(ctx context.Context, statement string, args ...any) error {
@@ -41,7 +45,7 @@ func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
 	}
 	defer s.unlockWrites()
 	if s.log != nil {
-		return s.propose(ctx, counted)
+		return s.propose(ctx, keptByBackground, counted)
 	}
 	return s.withRoom(ctx, keptByBackground, func() error { return s.localTx(ctx, counted) })
 }

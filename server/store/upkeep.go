@@ -74,6 +74,7 @@ func (s *Store) deleteBefore(ctx context.Context, statement string, before time.
 // Commits continue meanwhile. It returns false when a reader or another checkpoint prevented a complete copy; the next
 // call continues.
 func (s *Store) Checkpoint(ctx context.Context) (whole bool, err error) {
+	defer s.beginCall()()
 	var result struct{ Busy, Log, Checkpointed int }
 	if err := s.keeper.WithContext(ctx).Raw("PRAGMA wal_checkpoint(PASSIVE)").Scan(&result).Error; err != nil {
 		return false, s.refused("checkpoint the database", err)

@@ -59,6 +59,7 @@ func (s *Store) SaveUptime(ctx context.Context, rows []model.UptimeRow, until ti
 
 // MarkObserved notes in a file of this server that the stored history is complete up to a time. A crash may lose that.
 func (s *Store) MarkObserved(ctx context.Context, until time.Time) error {
+	defer s.beginCall()()
 	saved, err := s.uptimeMark(ctx)
 	if err != nil || saved == 0 {
 		return err

@@ -26,6 +26,9 @@ type Store interface {
 
 	// CheckDisk examines the disk to which the store writes.
 	CheckDisk(ctx context.Context) (model.Disk, error)
+	// HangsFor returns for how long a write has been waiting for the disk, or 0 unless that is far longer than any
+	// write should take. It never waits for the disk itself.
+	HangsFor() time.Duration
 	// DataSize returns the bytes that the store's directory takes there.
 	DataSize() int64
 

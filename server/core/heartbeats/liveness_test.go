@@ -128,8 +128,8 @@ func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
 		time.Sleep(time.Minute) // the start-up grace is over
 		close(stalled)
 		synctest.Sleep(5 * time.Second)
-		if got := w.View().LiveNode("n1"); got == nil || got.Status != model.Healthy || w.Insight.ServerInfo().Revision != 1 {
-			t.Errorf("5 s after its registration was committed the node is %+v, at revision %d", got, w.Insight.ServerInfo().Revision)
+		if got := w.View().LiveNode("n1"); got == nil || got.Status != model.Healthy || got.Revision != 1 {
+			t.Errorf("5 s after its registration was committed the node is %+v", got)
 		}
 		w.Stop()
 	})

@@ -31,6 +31,7 @@ type DiskShare struct {
 	Path      string // the data directory, for the server
 	Own, Used int64
 	IsPartial bool // some of muster's data is not measured
+	Hangs     bool // the disk does not respond, so nothing is measured
 }
 
 // stateParts returns the parts of a node's state directory that its agent names only if they are disks of their own.
@@ -56,6 +57,16 @@ func (w answer) explainDiskShare(data string, share DiskShare, lack model.Reason
 
 func (w answer) adviseOnServerDisk() {
 	share := w.Facts.ServerDiskShare()
+	if share.Hangs {
+		w.advise(model.Remedy{
+			Title: "Repair the storage",
+			Text: "make the disk of the server's data directory respond again; the server then continues by itself. " +
+				"The kernel's log may name the fault: %s",
+			Command: "journalctl -k -n 50",
+			Host:    theServer,
+		})
+		return
+	}
 	w.explainDiskShare("the server's own files", share, model.Reason{})
 	remedy := model.Remedy{
 		Title:   "Check the disk",

@@ -27,6 +27,8 @@ type Leadership struct {
 	keys   keyRotation
 	// problems has the argument of SetProblems.
 	problems atomic.Pointer[map[string][]string]
+	// failure has the argument of SetFailure.
+	failure atomic.Pointer[error]
 }
 
 // Holds reports whether a majority has confirmed the leadership a moment ago. Otherwise another server may have been
@@ -247,7 +249,7 @@ func (r *Leadership) heirs() []memberState {
 // manage does the work of a leader until its leadership ends.
 func (g *Group) manage(r *Leadership) {
 	for g.startFileCopies(r); delay.Sleep(r, g.Timeout/2); g.startFileCopies(r) {
-		if len(g.successors(true)) > 0 {
+		if !g.stalled.Load() && len(g.successors(true)) > 0 { // raft cannot hand over while its disk hangs
 			r.End()
 			return
 		}

@@ -25,13 +25,15 @@ type status struct {
 	Timeout   time.Duration
 	Leader    ID // as far as it knows
 	Problem   string
-	Unreached ID // the leader, if it calls this member but does not answer at its address
+	Failure   string // why it stores no changes, although it leads
+	Unreached ID     // the leader, if it calls this member but does not answer at its address
 	Time      time.Time
 	Settings  map[string]string
 	Hosts     []string
 	Run       string // changes at each start
 
 	Silent      []ID // the members that its calls do not reach
+	Stalled     bool // a write to its disk hangs
 	LacksRoom   bool // for a file of another member
 	ChangesKeys bool // always true; a leader of 0.11.0 sends new keys only to such a member
 
@@ -45,7 +47,7 @@ func (g *Group) status() status {
 		LacksRoom: g.lacksSpace.Load(), ChangesKeys: true, Checksums: g.ownChecksums(),
 	}
 	problem := errStalled
-	if !g.stalled.Load() {
+	if s.Stalled = g.stalled.Load(); !s.Stalled {
 		problem = g.Disk()
 	}
 	if err := g.progress.failure.Load(); problem == nil && err != nil {
@@ -69,6 +71,9 @@ func (g *Group) status() status {
 	}
 	r := g.leadership.Load()
 	confirmed := r != nil && r.Holds()
+	if confirmed {
+		s.Failure = r.describeFailure()
+	}
 	for _, p := range g.Peers() {
 		if confirmed {
 			s.Members = append(s.Members, p.ID)

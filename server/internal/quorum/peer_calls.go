@@ -45,7 +45,7 @@ func newTransport(config *tls.Config, dial DialFunc) *http.Transport {
 func (g *Group) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+raftPath, g.streams)
-	mux.HandleFunc("GET "+statusPath, func(w http.ResponseWriter, _ *http.Request) { answer(w, g.status(), nil) })
+	mux.HandleFunc("GET "+statusPath, g.serveStatus)
 	mux.HandleFunc("POST "+keysPath, g.serveKeys)
 	if g.Database != nil {
 		mux.HandleFunc("GET "+databasePath, g.serveDatabase)

@@ -34,6 +34,9 @@ const (
 	longestRest = 5 * time.Second
 	// idleEvery is the time after which a first target is noticed whose commit has outlasted its request.
 	idleEvery = time.Minute
+	// saveWithin limits the wait for a commit of the ledger. If that commit hangs, the next passes must send the alert
+	// about it.
+	saveWithin = 4 * time.Second
 )
 
 // Area turns lasting problems into messages, and delivers them to the alert targets. Its methods are safe for
@@ -55,17 +58,18 @@ func New(c *base.Core) *Area {
 // watcher is the state of Run.
 type watcher struct {
 	*Area
-	survey     func() explain.Findings
-	nextSurvey time.Time
-	diskFailed bool
-	ledger     *ledger
-	tracker    *tracker
-	attempts   sync.WaitGroup
+	storageFailure func() error
+	survey         func() explain.Findings
+	nextSurvey     time.Time
+	ledger         *ledger
+	tracker        *tracker
+	attempts       sync.WaitGroup
 }
 
-// Run sends alerts and heartbeats until ctx ends. It calls survey only while a target gets alerts.
-func (r *Area) Run(ctx context.Context, survey func() explain.Findings) error {
-	w := &watcher{Area: r, survey: survey, ledger: loadLedger(r.core.View())}
+// Run sends alerts and heartbeats until ctx ends. It calls survey only while a target gets alerts. While storageFailure
+// returns an error, it sends alerts without committing them first, and sends no heartbeats.
+func (r *Area) Run(ctx context.Context, storageFailure func() error, survey func() explain.Findings) error {
+	w := &watcher{Area: r, storageFailure: storageFailure, survey: survey, ledger: loadLedger(r.core.View())}
 	w.tracker = newTracker(w.ledger, r.core.Opts.Liveness.UnhealthyAfter)
 	defer w.attempts.Wait()
 	// A pass sends one message to each target, so a pause after each would keep a new alert waiting behind a long queue.
@@ -81,14 +85,11 @@ func (w *watcher) runPass(ctx context.Context) time.Duration {
 		w.open.Store(nil)
 	} else if began := time.Now(); !began.Before(w.nextSurvey) {
 		found := w.survey()
-		w.diskFailed = found.Problems[explain.ConditionSubject(model.DiskFailed)] != nil || w.core.Ready() != nil
+		w.tracker.writeHangsFor = w.core.Store.HangsFor()
 		w.open.Store(new(w.tracker.applySurvey(v, found, receivers, w.now())))
 		w.nextSurvey = began.Add(min(max(passEvery, surveyRest*time.Since(began)), longestRest))
 	}
-	// The committer logs its failures, and the next pass tries again.
-	if w.ledger.isDirty() && w.core.MutateAsSystem(ctx, w.ledger.changes()) == nil {
-		w.ledger.markSaved()
-	}
+	w.saveLedger(ctx)
 	if len(all) == 0 {
 		return idleEvery
 	}
@@ -96,6 +97,18 @@ func (w *watcher) runPass(ctx context.Context) time.Duration {
 		w.startAttempts(ctx)
 	}
 	return passEvery
+}
+
+// saveLedger commits the changes of the ledger. The committer logs its failures, and the next pass tries again.
+func (w *watcher) saveLedger(ctx context.Context) {
+	if !w.ledger.isDirty() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, saveWithin)
+	defer cancel()
+	if w.core.MutateAsSystem(ctx, w.ledger.changes()) == nil {
+		w.ledger.markSaved()
+	}
 }
 
 func (r *Area) now() time.Time { return state.Stamp(r.core.Opts.Now()) }

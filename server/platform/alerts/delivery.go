@@ -98,7 +98,11 @@ func (w *watcher) startAttempts(ctx context.Context) {
 }
 
 func (w *watcher) startAttempt(ctx context.Context, v View, t *target, l *link) bool {
-	key, m := w.nextMessage(v, t, l)
+	cannotStore := w.storageFailure() != nil
+	if t.isHeartbeat() && cannotStore {
+		return false
+	}
+	key, m := w.nextMessage(v, t, l, cannotStore)
 	if m == nil && !t.isHeartbeat() {
 		clear(l.rejected)
 		return false
@@ -114,8 +118,8 @@ func (w *watcher) startAttempt(ctx context.Context, v View, t *target, l *link) 
 	return true
 }
 
-func (w *watcher) nextMessage(v View, t *target, l *link) (string, *notify.Message) {
-	for key, m := range w.ledger.queue(v, t, w.diskFailed) {
+func (w *watcher) nextMessage(v View, t *target, l *link, withUnsaved bool) (string, *notify.Message) {
+	for key, m := range w.ledger.queue(v, t, withUnsaved) {
 		if !l.rejected[m.Alert] && !slices.Contains(m.Reached, l.id) {
 			return key, &m.Message
 		}

@@ -42,6 +42,8 @@ type tracker struct {
 	recentEnds map[string][]time.Time
 	// postponement is how long EXPIRY_POSTPONED outlasts its cause.
 	postponement time.Duration
+	// writeHangsFor is how long a write of the server has been hanging, or 0.
+	writeHangsFor time.Duration
 }
 
 // episode is an uninterrupted problem.
@@ -176,7 +178,11 @@ func isNode(key string) bool { return strings.HasPrefix(key, "node/") }
 func (r *round) extendEpisode(key string) *episode {
 	e := r.episodes[key]
 	if e == nil {
-		e = &episode{id: newID(), began: time.Now().Add(-r.recentDowntime(key)), told: map[string]bool{}}
+		lasted := r.recentDowntime(key)
+		if key == explain.ConditionSubject(model.DiskFailed) { // a hanging write becomes a problem only after a while
+			lasted += r.writeHangsFor
+		}
+		e = &episode{id: newID(), began: time.Now().Add(-lasted), told: map[string]bool{}}
 		r.episodes[key] = e
 	}
 	e.seen = time.Now()

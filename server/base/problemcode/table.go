@@ -167,6 +167,7 @@ var table = map[model.ConditionName]row{
 	AppUnhealthy:                  {},
 	AuthMissing:                   {traits: KnownAtStart},
 	BackupsInherited:              {},
+	BackupsNotEncrypted:           {},
 	Drill:                         {},
 	FollowingFailed:               {},
 	ForwardingNotChosen:           {traits: KnownAtStart},

@@ -25,13 +25,15 @@ type status struct {
 	Timeout   time.Duration
 	Leader    ID // as far as it knows
 	Problem   string
-	Unreached ID // the leader, if it calls this member but does not answer at its address
+	Failure   string // why it stores no changes, although it leads
+	Unreached ID     // the leader, if it calls this member but does not answer at its address
 	Time      time.Time
 	Settings  map[string]string
 	Hosts     []string
 	Run       string // changes at each start
 
 	Silent    []ID // the members that its calls do not reach
+	Stalled   bool // a write to its disk hangs
 	LacksRoom bool // for a file of another member
 
 	Checksums []checksum // oldest first
@@ -44,7 +46,7 @@ func (g *Group) status() status {
 		LacksRoom: g.lacksSpace.Load(), Checksums: g.ownChecksums(),
 	}
 	problem := errStalled
-	if !g.stalled.Load() {
+	if s.Stalled = g.stalled.Load(); !s.Stalled {
 		problem = g.Disk()
 	}
 	if err := g.progress.failure.Load(); problem == nil && err != nil {
@@ -68,6 +70,9 @@ func (g *Group) status() status {
 	}
 	r := g.leadership.Load()
 	confirmed := r != nil && r.Holds()
+	if confirmed {
+		s.Failure = r.describeFailure()
+	}
 	for _, p := range g.Peers() {
 		if confirmed {
 			s.Members = append(s.Members, p.ID)

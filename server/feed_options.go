@@ -12,8 +12,8 @@ import (
 // feedDir is the directory of the embedded NATS server's data, in the data directory.
 const feedDir = "nats"
 
-// FeedOptions are the settings of the discovery feed. The zero value publishes nothing. With Publish alone, the server
-// runs an embedded NATS server that is not reachable from outside the process.
+// FeedOptions are the settings of the discovery feed. The zero value publishes nothing. The server uses NATS only with
+// Publish and one of Listen, URL and Context.
 type FeedOptions struct {
 	Publish     string        // jetstream, nats (best effort) or noop (disabled); default: noop
 	Listen      string        // address of the embedded NATS server for other clients; default: none

@@ -429,3 +429,41 @@ func TestEvents_ShutdownInterruptsThem(t *testing.T) {
 		t.Errorf("a new stream gets %d", status)
 	}
 }
+
+// flushCounter counts how often a handler sends what it has written.
+type flushCounter struct {
+	http.ResponseWriter
+	flushes *atomic.Int64
+}
+
+func (c flushCounter) Unwrap() http.ResponseWriter { return c.ResponseWriter }
+
+func (c flushCounter) FlushError() error {
+	c.flushes.Add(1)
+	return http.NewResponseController(c.ResponseWriter).Flush()
+}
+
+// The events of one commit share a write, because each write costs a system call and wakes the client.
+func TestEvents_OfOneCommitShareAWrite(t *testing.T) {
+	const changes = 5
+	var flushes atomic.Int64
+	f := newFixture(t, transport.Options{})
+	f.server.Close()
+	f.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.handler.ServeHTTP(flushCounter{w, &flushes}, r)
+	}))
+	s := f.stream(`subscription { nodeChanges(initial: false) { type revision } }`)
+	s.Expect("SYNCED")
+	before := flushes.Load()
+
+	f.change(changes)
+
+	for range changes {
+		s.Expect("CHANGE")
+	}
+	if writes := flushes.Load() - before; writes != 1 {
+		t.Errorf("%d events took %d writes, want 1", changes, writes)
+	}
+	s.Close()
+	f.awaitNoStreams()
+}

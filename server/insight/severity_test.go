@@ -98,13 +98,22 @@ func TestSeverity_OverviewFollowsASilentNode(t *testing.T) {
 
 func TestSeverity_AResumedWatcherLearnsThatAnInstanceHasStarted(t *testing.T) {
 	t.Parallel()
+	alive := model.Check{Name: "alive", Kind: model.TTLCheck, Interval: time.Hour}
+	port := model.Check{Name: "port", Kind: model.TCPCheck}
+	t.Run("the node checks it", func(t *testing.T) { wantAfterStartOfInstance(t, "api RUNNING BUSY", alive, port) })
+	t.Run("the server keeps it", func(t *testing.T) { wantAfterStartOfInstance(t, "api DEPLOYING BUSY", alive) })
+}
+
+// wantAfterStartOfInstance registers api with some checks, and stops and starts its instance. A new watcher and one that
+// has paused meanwhile must then get the same event.
+func wantAfterStartOfInstance(t *testing.T, event string, checks ...model.Check) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{})
 		service, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{
 			InstanceID: h.TheInstance.ID,
 			Name:       "api",
 			Port:       80,
-			Checks:     []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: time.Hour}},
+			Checks:     checks,
 		})
 		fixture.NoError(t, err)
 		severities := func(request watch.Request) []string {
@@ -116,7 +125,7 @@ func TestSeverity_AResumedWatcherLearnsThatAnInstanceHasStarted(t *testing.T) {
 		paused := h.Insight.ServerInfo().Cursor
 		fixture.NoError(t, fixture.ErrOf3(h.Fleet.StartInstance(fixture.Ctx, h.TheInstance.ID)))
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(h.Service(service.ID), model.ServiceRunning, model.HealthUnknown))
-		want := []string{"api RUNNING BUSY"}
+		want := []string{event}
 		fixture.Equal(t, "a new watcher", want, severities(watch.Request{Initial: true}))
 		fixture.Equal(t, "the resumed watcher", want, slices.Compact(severities(watch.Request{Since: &paused})))
 	})

@@ -73,3 +73,78 @@ func TestLoop_AWaitingCallerEndsThePause(t *testing.T) {
 		}
 	})
 }
+
+// passesAfter publishes changes at the given times, and returns when the passes of a loop have begun.
+func passesAfter(t *testing.T, loop controller.Loop, changes map[time.Duration]*model.Change) (passes []string) {
+	began := time.Now()
+	loop.Hub = watch.New(nil, watch.Options{RingSize: 16})
+	loop.Hub.Reset("epoch", model.Position{}, model.Position{})
+	for at, change := range changes {
+		time.AfterFunc(at, func() {
+			change.Revision = loop.Hub.Head().Revision + 1
+			loop.Hub.Publish([]*model.Change{change})
+		})
+	}
+	loop.Pass = func(context.Context) time.Duration {
+		passes = append(passes, time.Since(began).String())
+		return time.Hour
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := loop.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	return passes
+}
+
+func ofRegisteredService() *model.Change {
+	return &model.Change{Service: &model.Service{Announced: true}}
+}
+
+func ofDeployedService() *model.Change { return &model.Change{Service: &model.Service{}} }
+
+// Most commits change only registered services, which concern few loops. The others sleep through those commits, but
+// wake up after each quarter of the ring, so that the ring doesn't lose changes that they have yet to take.
+func TestLoop_SleepsThroughChangesOfRegisteredServices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		passes := passesAfter(t, controller.Loop{}, map[time.Duration]*model.Change{
+			1 * time.Second: ofRegisteredService(),
+			2 * time.Second: ofDeployedService(),
+			3 * time.Second: ofRegisteredService(),
+			4 * time.Second: ofRegisteredService(), // completes a quarter of the ring
+			5 * time.Second: ofRegisteredService(),
+		})
+
+		if want := []string{"0s", "2.02s", "4.02s"}; !slices.Equal(passes, want) {
+			t.Errorf("the passes began at %v, want %v", passes, want)
+		}
+	})
+}
+
+// Gap keeps apart the passes that only registered services cause. The first such pass after a quiet time begins at once,
+// and any other change ends the gap.
+func TestLoop_KeepsAGapOnlyBetweenChangesOfRegisteredServices(t *testing.T) {
+	for name, test := range map[string]struct {
+		last       *model.Change
+		wantPasses []string
+	}{
+		"registered": {last: ofRegisteredService(), wantPasses: []string{"0s", "1s", "1.4s"}},
+		"deployed":   {last: ofDeployedService(), wantPasses: []string{"0s", "1s", "1.2s"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				loop := controller.Loop{Prompt: true, Gap: 400 * time.Millisecond}
+
+				passes := passesAfter(t, loop, map[time.Duration]*model.Change{
+					1000 * time.Millisecond: ofRegisteredService(),
+					1100 * time.Millisecond: ofRegisteredService(),
+					1200 * time.Millisecond: test.last,
+				})
+
+				if !slices.Equal(passes, test.wantPasses) {
+					t.Errorf("the passes began at %v, want %v", passes, test.wantPasses)
+				}
+			})
+		})
+	}
+}

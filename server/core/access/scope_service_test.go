@@ -73,7 +73,9 @@ func TestScope_OfARegistrar(t *testing.T) {
 	var services []*model.Service
 	for _, name := range []string{"web-1", "db"} {
 		s, _, err := w.RegisterService(fixture.Ctx, model.RegisterServiceInput{
-			InstanceID: w.in.ID, Name: name, Checks: []model.Check{{Name: "own", Kind: model.TTLCheck}},
+			InstanceID: w.in.ID,
+			Name:       name,
+			Checks:     []model.Check{{Name: "own", Kind: model.TTLCheck}, {Name: "port", Kind: model.TCPCheck, Port: 80}},
 		})
 		if err != nil {
 			t.Fatal(err)

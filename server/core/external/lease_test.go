@@ -96,8 +96,8 @@ func TestLease_AReportAfterItsExpirySaysToRegisterAgain(t *testing.T) {
 	})
 }
 
-// A lease is a service with RemoveAfter. One in an instance may have recovered while its node is silent. So its failure
-// counts only while that node sends heartbeats.
+// A lease is a service with RemoveAfter. One that its node checks may have recovered while that node is silent. So its
+// failure counts only while that node sends heartbeats.
 func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -106,8 +106,9 @@ func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 		lease := register(t, server, model.RegisterServiceInput{
 			InstanceID:  instance.ID,
 			Name:        "api",
+			Port:        80,
 			RemoveAfter: removeAfter,
-			Checks:      []model.Check{{Name: "c", Kind: model.TTLCheck}},
+			Checks:      []model.Check{{Name: "c", Kind: model.TTLCheck}, {Name: "port", Kind: model.TCPCheck}},
 		})
 
 		reportCheckFromNode(t, node, lease, model.CheckCritical)

@@ -14,11 +14,12 @@ type beats struct {
 }
 
 type beat struct {
-	mu      sync.Mutex
-	at      time.Time // with its monotonic part, to measure durations
-	flushed time.Time
-	skew    *time.Duration // how far the node's clock is ahead
-	usage   *usage         // nil: not reported
+	mu       sync.Mutex
+	at       time.Time // with its monotonic part, to measure durations
+	regained time.Time // the first heartbeat since the last one that was missed, or since the server started
+	flushed  time.Time
+	skew     *time.Duration // how far the node's clock is ahead
+	usage    *usage         // nil: not reported
 	// conditions of the newest heartbeat; nil when there was none since the server started.
 	conditions []model.NodeCondition
 	swept      bool // the last sweep found the node UNHEALTHY
@@ -38,12 +39,16 @@ func (b *beats) of(uid model.NodeUID) *beat {
 	return b.last[uid]
 }
 
-// stamp records a heartbeat and reports whether it is the first since the server started.
-func (b *beats) stamp(uid model.NodeUID, at time.Time) (first bool) {
+// stamp records a heartbeat and reports whether it is the first since the server started. After a longer gap
+// than longestGap, a heartbeat was missed.
+func (b *beats) stamp(uid model.NodeUID, at time.Time, longestGap time.Duration) (first bool) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
 	first = one.at.IsZero()
+	if first || at.Sub(one.at) > longestGap {
+		one.regained = at
+	}
 	one.at, one.uncounted, one.freshFrom, one.stopped, one.earlier = at, false, time.Time{}, false, 0
 	return first
 }
@@ -116,6 +121,7 @@ func (b *beats) setSwept(uid model.NodeUID, swept bool) {
 // Record is a copy of what the server has heard from a node. The fields mean the same as in beat.
 type Record struct {
 	at, freshFrom    time.Time
+	regained         time.Time
 	skew             *time.Duration
 	swept, uncounted bool
 	earlier          time.Duration
@@ -129,6 +135,7 @@ func (b *beats) copyOf(uid model.NodeUID) (c Record) {
 		c = Record{
 			at:        one.at,
 			freshFrom: one.freshFrom,
+			regained:  one.regained,
 			skew:      one.skew,
 			swept:     one.swept,
 			uncounted: one.uncounted,

@@ -12,12 +12,24 @@ import (
 // MarkAlive records that a node is alive. The first time after the server's start, it wakes the publish policy, because
 // the node's entries may be refreshed from now on.
 func (r *Area) MarkAlive(uid model.NodeUID) {
-	first := r.Beats.stamp(uid, time.Now())
+	first := r.Beats.stamp(uid, time.Now(), r.longestGap())
 	r.silent.end(uid)
 	if !first {
 		return
 	}
 	controller.Wake(r.FirstHeard)
+}
+
+// longestGap returns the longest time between two heartbeats of a node that has missed none.
+func (r *Area) longestGap() time.Duration { return r.Opts.Liveness.Interval * 3 / 2 }
+
+// ConnectedSince returns the time since which a node has missed no heartbeat. That is now while one is overdue.
+func (r *Area) ConnectedSince(uid model.NodeUID) time.Time {
+	heard := r.Beats.copyOf(uid)
+	if time.Since(heard.at) > r.longestGap() {
+		return time.Now()
+	}
+	return heard.regained
 }
 
 // Heartbeat records that a node is alive and returns its agent's next steps. It reads only memory. UNKNOWN_NODE: the

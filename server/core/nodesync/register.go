@@ -90,6 +90,9 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
 		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), agentRestarted(before, &in))
+		if hasRebooted(before, &in) {
+			discardReportsOn(w, after.UID)
+		}
 		requestReport(w, after.UID, &in)
 		return nil
 	})

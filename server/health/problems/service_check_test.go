@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -176,24 +177,54 @@ func TestCheck_APastChangeLacksLaterOutput(t *testing.T) {
 // failure, why does not advise reporting "ok" by hand, which would only hide the failure.
 func TestCheck_OfARegisteredServiceIsExplainedByItsReports(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		server := newServerWithInstance(t, registry.Options{})
-		subscription := subscribeToHealth(t, server.Server, healthArguments{})
+	reported := model.Check{Name: "c", Kind: model.TTLCheck, Interval: time.Hour}
+	for _, test := range []struct {
+		name   string
+		checks []model.Check
+		report func(*testing.T, *fixture.Host, *model.Service, model.CheckResult)
+	}{
+		{
+			name:   "the node checks it",
+			checks: []model.Check{reported, {Name: "port", Kind: model.TCPCheck}},
+			report: func(t *testing.T, server *fixture.Host, service *model.Service, result model.CheckResult) {
+				report := fixture.ServiceReport(service, model.ServiceRunning, model.HealthOK)
+				if result.Status != model.CheckOK {
+					report.Health = model.HealthBad
+				}
+				result.Name = "c"
+				report.Checks = []model.CheckResult{result, {Name: "port", Status: model.CheckOK}}
+				server.ReportStatus(t, model.Running, report)
+			},
+		},
+		{
+			name:   "the server keeps it",
+			checks: []model.Check{reported},
+			report: func(t *testing.T, server *fixture.Host, service *model.Service, result model.CheckResult) {
+				input := model.ReportCheckInput{ServiceID: service.ID, Check: "c", Status: result.Status}
+				fixture.NoError(t, fixture.ErrOf(server.ReportCheck(fixture.Ctx, input)))
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := fixture.NewHost(t, fixture.Setup{Opened: healthtest.CheckingHosts(&outside.Hosts{})})
+				subscription := subscribeToHealth(t, server.Server, healthArguments{})
 
-		service := registerServiceOnInstance(t, server, "api",
-			model.Check{Name: "c", Kind: model.TTLCheck, Interval: time.Hour})
-		wantContains(t, whyTextOfService(server, service), "its check c waits for the first report")
+				service := registerServiceOnInstance(t, server, "api", test.checks...)
+				wantContains(t, whyTextOfService(server, service), "its check c waits for the first report")
 
-		reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckOK})
-		sleepWithHeartbeats(t, server, time.Second)
-		events := subscription.newEvents()
-		fixture.Equal(t, "the reason of the first event", "registered", events[0].Reason)
-		fixture.Equal(t, "the reason of the second event", "all of its checks are OK", events[1].Reason)
-		fixture.Equal(t, "why", "all of its checks are OK", whyTextOfService(server, service))
+				test.report(t, server, service, model.CheckResult{Status: model.CheckOK})
+				sleepWithHeartbeats(t, server, time.Second)
+				events := subscription.newEvents()
+				fixture.Equal(t, "the reason of the first event", "registered", events[0].Reason)
+				fixture.Equal(t, "the reason of the second event", "all of its checks are OK", events[1].Reason)
+				fixture.Equal(t, "why", "all of its checks are OK", whyTextOfService(server, service))
 
-		reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckCritical})
-		sleepWithHeartbeats(t, server, time.Second)
-		const endOfCommandThatReportsOK = " c ok" // the name of the check, and the status
-		wantNotContains(t, whyTextOfService(server, service), endOfCommandThatReportsOK)
-	})
+				test.report(t, server, service, model.CheckResult{Status: model.CheckCritical})
+				sleepWithHeartbeats(t, server, time.Second)
+				const endOfCommandThatReportsOK = " c ok" // the name of the check, and the status
+				wantNotContains(t, whyTextOfService(server, service), endOfCommandThatReportsOK)
+			})
+		})
+	}
 }

@@ -2,7 +2,6 @@ package state
 
 import (
 	"iter"
-	"maps"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -60,9 +59,45 @@ func nextWithLabel(v View, key, position string) *model.Service {
 	return nil
 }
 
-// stampRelabeling records the time of a change that gives a service other labels.
-func (b *Batch) stampRelabeling(c change[model.Service]) {
-	if c.before != nil && c.after != nil && !maps.Equal(c.before.Labels, c.after.Labels) {
-		c.after.RelabeledAt = new(b.meta.at)
+// WalkServicesWith walks the services that have the labels of a selector, which may be empty, and that keep selects.
+func WalkServicesWith(v View, selector model.Map, keep func(*model.Service) bool) Walk {
+	if len(selector) == 0 {
+		return v.WalkServices(keep)
+	}
+	var last model.ServiceID
+	return func() (*model.Change, bool) {
+		for service := range ServicesWithLabels(v, selector, last) {
+			if service.ID != last && keep(service) {
+				last = service.ID
+				return PresentService(v, service), true
+			}
+		}
+		return nil, false
+	}
+}
+
+// WalkProblemsWith is WalkProblems for the problems of the services that have the labels of a selector. The selector
+// must not be empty.
+func WalkProblemsWith(v View, selector model.Map, keep func(*Problem) bool) Walk {
+	scope := v.Scope
+	v.Scope = Everything // a key for some nodes could not walk the problems
+	var found []*model.Change
+	nextWithProblems := WalkServicesWith(v, selector, func(service *model.Service) bool {
+		for key, problem := range Problems.Tagged(v, ofService.Is(string(service.ID))) {
+			if SeesProblem(v, scope, problem) && keep(problem) {
+				found = append(found, PresentObject(v, Problems.Row(v, key)))
+			}
+		}
+		return len(found) > 0
+	})
+	return func() (*model.Change, bool) {
+		if len(found) == 0 {
+			if _, more := nextWithProblems(); !more {
+				return nil, false
+			}
+		}
+		first := found[0]
+		found = found[1:]
+		return first, true
 	}
 }

@@ -14,6 +14,9 @@ import (
 // A thousand teams may each watch their own services, and a change concerns one of them. So the dispatcher files a scan
 // with Spec.Labels under one of those labels, and visits it only for a change that bears on that label. The other scans
 // cost that change nothing. A scan that was passed over moves on when it is next used; see Scan.passUnrelated.
+//
+// One commit may change the services of all teams. A scan then evaluates only its own part of that commit, and keeps its
+// matches even if the commit is larger than the ring. Otherwise each follower would read the whole commit from the log.
 type Dispatcher struct {
 	hub *Hub
 
@@ -23,6 +26,7 @@ type Dispatcher struct {
 
 	mu      sync.Mutex
 	byLabel map[label][]*Scan // the zero label has the scans that need every change
+	unread  *commit           // the first one since the last Dispatch; nil while no scan has a label
 }
 
 // Labeler returns the labels of the objects on which a change bears: one set for each object, and two if the change has
@@ -88,15 +92,27 @@ func (d *Dispatcher) Remove(scan *Scan) {
 	if len(d.byLabel[scan.label]) == 0 {
 		delete(d.byLabel, scan.label)
 	}
+	if !d.hasLabels() {
+		d.unread = nil // nobody may call Dispatch for a long time
+	}
+}
+
+// hasLabels reports whether any scan is filed under a label. The caller holds d.mu.
+func (d *Dispatcher) hasLabels() bool {
+	_, hasPlainScans := d.byLabel[label{}]
+	if hasPlainScans {
+		return len(d.byLabel) > 1
+	}
+	return len(d.byLabel) > 0
 }
 
 // Dispatch matches the changes since its last call, and wakes the followers that they concern.
 func (d *Dispatcher) Dispatch() {
 	d.dispatching.Lock()
 	defer d.dispatching.Unlock()
-	at := d.hub.snapshot()
-	for _, scan := range d.concernedScans(at) {
-		if scan.advance(at) {
+	at, related := d.readChanges()
+	for _, scan := range d.concernedScans(at, related) {
+		if scan.advance(at, related) {
 			scan.wake()
 		}
 	}
@@ -104,53 +120,41 @@ func (d *Dispatcher) Dispatch() {
 	d.through.Store(new(at.headMark())) // last, because it lets scans pass these changes unseen
 }
 
-// concernedScans returns the scans that have to evaluate the changes since the last Dispatch.
-func (d *Dispatcher) concernedScans(at state) (scans []*Scan) {
+// readChanges returns the state of the hub, and the changes since the last Dispatch by their labels. In doubt, as when
+// some of those changes were never published, the changes are nil, and each scan has to evaluate all.
+func (d *Dispatcher) readChanges() (state, *relatedChanges) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	labels, isGeneral := d.changedLabels(at)
-	if isGeneral {
+	if !d.hasLabels() {
+		return d.hub.snapshot(), nil
+	}
+	labeler, through := d.hub.currentLabeler(), d.through.Load()
+	at, changes, unread, isComplete := d.hub.readCommits(d.unread, through.Revision)
+	d.unread = unread
+	if !isComplete || labeler == nil || through.history != at.history {
+		return at, nil
+	}
+	isWatched := func(one label) bool { return len(d.byLabel[one]) > 0 }
+	return at, relate(through.Revision, changes, labeler, isWatched)
+}
+
+// concernedScans returns the scans that have to evaluate the changes since the last Dispatch. related may be nil.
+func (d *Dispatcher) concernedScans(at state, related *relatedChanges) (scans []*Scan) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	// Each scan gets a visit for each turn of the ring, so that it frees the matches which the ring has lost.
+	turn := int64(len(d.hub.ring))
+	hasTurned := at.head.Revision/turn != d.through.Load().Revision/turn
+	if related == nil || len(related.general) > 0 || hasTurned || d.unstored != at.unstored.end() {
 		for _, filed := range d.byLabel {
 			scans = append(scans, filed...)
 		}
 		return scans
 	}
-	for changed := range labels {
+	for changed := range related.byLabel {
 		scans = append(scans, d.byLabel[changed]...)
 	}
 	return append(scans, d.byLabel[label{}]...)
-}
-
-// changedLabels returns the labels on which the changes since the last Dispatch bear. In doubt, as when the ring has
-// lost some of those changes, they count as general. The caller holds d.mu.
-func (d *Dispatcher) changedLabels(at state) (_ map[label]bool, isGeneral bool) {
-	_, hasPlainScans := d.byLabel[label{}]
-	hasOnlyPlainScans := hasPlainScans && len(d.byLabel) == 1
-	labeler, through := d.hub.currentLabeler(), d.through.Load()
-	if hasOnlyPlainScans || labeler == nil || through.history != at.history || d.unstored != at.unstored.end() {
-		return nil, true
-	}
-	// Each scan gets a visit for each turn of the ring, so that it frees the matches which the ring has lost.
-	if turn := int64(len(d.hub.ring)); at.head.Revision/turn != through.Revision/turn {
-		return nil, true
-	}
-	changes, isInRing := d.hub.copyRing(nil, at.history, through.Revision, at.head.Revision)
-	if !isInRing {
-		return nil, true
-	}
-	changed := map[label]bool{}
-	for _, change := range changes {
-		sets, isGeneral := labeler(change)
-		if isGeneral {
-			return nil, true
-		}
-		for _, set := range sets {
-			for name, value := range set {
-				changed[label{name, value}] = true
-			}
-		}
-	}
-	return changed, false
 }
 
 func (h *Hub) currentLabeler() Labeler {

@@ -121,3 +121,44 @@ func TestDispatcher_AnIdleFollowerOutlastsCompaction(t *testing.T) {
 		t.Errorf("the log was read %d times, want 0", reads)
 	}
 }
+
+// One commit changes all objects, and is larger than the ring. Each scan evaluates only the changes with its labels, and
+// its follower gets them without reading the log.
+func TestDispatcher_ALargeCommitCostsAScanOnlyItsOwnPart(t *testing.T) {
+	const objects, changesEach = 5, 12
+	log := &memory{}
+	hub := newHub(log, watch.Options{RingSize: 16})
+	hub.SetLabeler(labelByObject)
+	dispatcher := hub.NewDispatcher()
+	evaluations := 0
+	var followers []*watch.Follower
+	for k := range objects {
+		id := fmt.Sprint("n", k)
+		spec := watch.Spec{Labels: model.Map{"object": id}, Match: func(change *model.Change) (bool, bool) {
+			evaluations++
+			return change.ObjectID == id, false
+		}}
+		follower, err := dispatcher.Scan(spec, func() {}).Follow(t.Context(), watch.Request{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		drain(t, follower)
+		followers = append(followers, follower)
+	}
+	dispatcher.Dispatch()
+
+	hub.Publish(log.write(t, objects*changesEach))
+	dispatcher.Dispatch()
+
+	for k, follower := range followers {
+		if items := drain(t, follower); len(items) != changesEach {
+			t.Errorf("the follower of n%d got %s, want %d changes", k, short(items), changesEach)
+		}
+	}
+	if evaluations != objects*changesEach {
+		t.Errorf("%d changes were evaluated %d times, want once each", objects*changesEach, evaluations)
+	}
+	if reads := hub.Stats().LogReads; reads != 0 {
+		t.Errorf("the log was read %d times, want 0", reads)
+	}
+}

@@ -32,7 +32,8 @@
 //
 // A follower gets every change of the log that matches its filter, once and in the order of revisions. A follower that
 // cannot continue without a gap ends with COMPACTED. Publish never waits for a watcher. Memory is limited to the ring,
-// some blocks of the log, a cache of derived events, and for each follower the derived events of one change.
+// some blocks of the log, a cache of derived events, the recent matches of scans with labels, and for each follower
+// the derived events of one change.
 //
 // The hub stores nothing, so a change must be durable before it is published. A follower does not protect the log from
 // compaction: it ends when it falls behind the floor. The hub runs no background work, except one goroutine for each

@@ -173,6 +173,7 @@ func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ erro
 		}, false, nil
 	}
 	if now.Sub(f.last) >= progressAfter {
+		f.scan.tidy(at)
 		f.last = now
 		return Item{Type: model.EventProgress, Position: f.pos, Epoch: at.epoch}, false, nil
 	}

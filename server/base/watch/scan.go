@@ -3,6 +3,7 @@ package watch
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -12,7 +13,8 @@ import (
 //
 // It caches the matches of one range of revisions. The range grows forward with new changes, grows backward for a
 // follower that is further behind, and loses its oldest part as the ring does. Matches among older changes, which come
-// from the log, are not cached.
+// from the log, are not cached. Only the matches that a Dispatcher has found by their labels outlast the ring, for
+// keepMatchesFor.
 type Scan struct {
 	hub  *Hub
 	id   int64
@@ -42,7 +44,12 @@ type hit struct {
 	deliver bool
 	left    bool
 	derives bool // it may have consequences
+	// keptUntil is the time until which the match stays cached although the ring has lost its change. It may be zero.
+	keptUntil time.Time
 }
+
+// keepMatchesFor is the time in which followers can take their part of a large commit without reading the log.
+const keepMatchesFor = 10 * time.Second
 
 // Scan returns a scan that followers of the same Spec can share.
 func (h *Hub) Scan(spec Spec) *Scan {
@@ -60,13 +67,18 @@ func (h *Hub) Scan(spec Spec) *Scan {
 }
 
 // advance evaluates the newest changes. It reports whether followers may have an item or an error that they did not
-// have at the last call.
-func (s *Scan) advance(at state) bool {
+// have at the last call. related may be nil.
+func (s *Scan) advance(at state, related *relatedChanges) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.passUnrelated()
 	s.visited = at.headMark()
-	if s.history != at.history || s.to.Revision+1 < at.oldest || !s.forward(at) {
+	switch {
+	case s.history != at.history:
+		s.restart(at.history, at.head)
+	case related != nil && s.label != (label{}) && s.to.Revision >= related.after:
+		s.forwardOver(at, related.of(s.label))
+	case s.to.Revision+1 < at.oldest || !s.forward(at):
 		s.restart(at.history, at.head)
 	}
 	s.forget(at.oldest)
@@ -86,26 +98,45 @@ func (s *Scan) restart(history uint64, after model.Position) {
 // A follower with a narrow filter may not be asked for an item while thousands of other changes pass, so its position
 // falls out of the ring, or even below the floor. It has missed nothing. Without skip, it would have to read all those
 // changes from the log, or would end with COMPACTED.
-func (s *Scan) skip(history uint64, pos model.Position) model.Position {
+//
+// It also returns the next match, if it knows that.
+func (s *Scan) skip(history uint64, pos model.Position) (model.Position, hit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.passUnrelated()
 	if s.history != history || pos.Revision < s.complete || pos.Revision >= s.to.Revision {
-		return pos
+		return pos, hit{}
 	}
-	for _, h := range s.hits {
-		if h.change.Revision > pos.Revision {
-			return later(pos, model.Position{Revision: h.change.Revision - 1}) // that match follows, with its tag
-		}
+	found := s.firstAfter(pos.Revision)
+	if found.change == nil {
+		return s.to, hit{}
 	}
-	return s.to
+	return later(pos, model.Position{Revision: found.change.Revision - 1}), found // that match follows, with its tag
+}
+
+// firstAfter returns the first cached match after a revision, or the zero value.
+func (s *Scan) firstAfter(revision int64) hit {
+	i, _ := slices.BinarySearchFunc(s.hits, revision+1, func(h hit, revision int64) int {
+		return int(h.change.Revision - revision)
+	})
+	if i == len(s.hits) {
+		return hit{}
+	}
+	return s.hits[i]
+}
+
+func (h hit) position() model.Position {
+	return model.Position{Revision: h.change.Revision, Tag: h.change.Batch}
 }
 
 // next returns the first match after a position, and its source. If there is none, it returns the position up to which
 // there is no match. ErrBehind: a block of the log must be loaded first.
 func (s *Scan) next(at state, pos model.Position) (hit, Source, model.Position, error) {
 	if pos.Revision < at.floor.Revision || pos.Revision+1 < at.oldest {
-		pos = s.skip(at.history, pos)
+		var found hit
+		if pos, found = s.skip(at.history, pos); found.change != nil && found.change.Revision < at.oldest {
+			return found, FromRing, found.position(), nil
+		}
 	}
 	for {
 		switch {
@@ -154,14 +185,25 @@ func (s *Scan) window(at state, after int64) (hit, model.Position, bool) {
 		return hit{}, model.Position{}, false
 	}
 	s.forget(at.oldest)
-	i, _ := slices.BinarySearchFunc(s.hits, after+1, func(h hit, revision int64) int {
-		return int(h.change.Revision - revision)
-	})
-	if i == len(s.hits) {
-		return hit{}, s.to, true
+	if found := s.firstAfter(after); found.change != nil {
+		return found, found.position(), true
 	}
-	c := s.hits[i].change
-	return s.hits[i], model.Position{Revision: c.Revision, Tag: c.Batch}, true
+	return hit{}, s.to, true
+}
+
+// forwardOver is forward for a list of changes that has all which can match.
+func (s *Scan) forwardOver(at state, changes []*model.Change) {
+	keptUntil := time.Now().Add(keepMatchesFor)
+	for _, change := range changes {
+		if change.Revision <= s.to.Revision {
+			continue
+		}
+		if found, ok := s.evaluate(change); ok {
+			found.keptUntil = keptUntil
+			s.hits, s.news = append(s.hits, found), true
+		}
+	}
+	s.to = later(s.to, at.head)
 }
 
 // forward evaluates the changes that were published since the last call.
@@ -211,18 +253,28 @@ func (s *Scan) match(after, upTo int64) ([]hit, bool) {
 	return matches, true
 }
 
-// forget deletes the matches that are no longer in the ring, to free their memory. It notes the last deleted match in
-// complete, so that skip never moves a follower past a match that the follower has not seen.
+// forget deletes the matches that are no longer in the ring, to free their memory. It spares those that are to be kept
+// for a while, up to as many as the ring holds. It notes the last deleted match in complete, so that skip never moves a
+// follower past a match that the follower has not seen.
 func (s *Scan) forget(oldest int64) {
-	if s.from+1 >= oldest {
-		return
+	count := 0
+	for _, h := range s.hits {
+		isKept := len(s.hits)-count <= len(s.hub.ring) && time.Now().Before(h.keptUntil)
+		if h.change.Revision >= oldest || isKept {
+			break
+		}
+		s.complete = h.change.Revision
+		count++
 	}
-	i, _ := slices.BinarySearchFunc(s.hits, oldest, func(h hit, revision int64) int {
-		return int(h.change.Revision - revision)
-	})
-	if i > 0 {
-		s.complete = s.hits[i-1].change.Revision
+	s.hits = slices.Delete(s.hits, 0, count)
+	s.from = max(s.from, oldest-1)
+}
+
+// tidy is forget for a scan that no change has visited for a while.
+func (s *Scan) tidy(at state) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.history == at.history && s.to.Revision+1 >= at.oldest {
+		s.forget(at.oldest)
 	}
-	s.hits = slices.Delete(s.hits, 0, i)
-	s.from = oldest - 1
 }

@@ -91,6 +91,8 @@ func planRemoval(ctx context.Context, v View, input model.RemoveServicesInput) (
 			leaving = append(leaving, state.LiveServicesOf(v, service.InstanceID)...)
 		}
 	}
+	risks = summarizeRisks(risks, "%d instances would be terminated with their services",
+		"leave those services out, or stop them instead")
 	return &model.ServicePlan{Services: services, Warnings: append(risks, emptiedNameRisks(v, leaving)...)}, nil
 }
 

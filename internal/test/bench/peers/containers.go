@@ -67,8 +67,11 @@ func execute(format string, values ...any) float64 {
 
 // measureContainers lets muster and podman run the same image, and prints their table.
 func measureContainers(s settings, dir string) {
-	bin := must(filepath.Abs(s.bin))
-	check(os.Symlink(filepath.Join(bin, "muster"), filepath.Join(dir, "muster")))
+	s.bin = must(filepath.Abs(s.bin))
+	if s.profile != "" {
+		s.profile = must(filepath.Abs(s.profile))
+	}
+	check(os.Symlink(filepath.Join(s.bin, "muster"), filepath.Join(dir, "muster")))
 	check(os.Chdir(dir))
 	for _, shared := range []string{"/run", "/var/lib", "/dev/shm"} { // hides the machine's systemd and engines
 		check(syscall.Mount("tmpfs", shared, "tmpfs", 0, ""))
@@ -78,15 +81,17 @@ func measureContainers(s settings, dir string) {
 	dev := startDev(dir)
 	defer dev.stop()
 
+	if s.jobs.MatchString("checked") { // first, while the server's memory holds nothing else
+		checked := &table{}
+		measureCheckedServices(checked, dev, s, dir)
+		checked.print(os.Stdout)
+	}
 	results := &table{}
-	if s.jobs.MatchString("build") { // first, while the server has no other work
+	if s.jobs.MatchString("build") { // before the jobs that leave containers running
 		measureBuilds(results, dev, podman, s.rounds)
 	}
 	if s.jobs.MatchString("log") {
 		measureLogs(results, dev, podman, podmanRun, s.rounds)
-	}
-	if s.jobs.MatchString("checked") {
-		measureCheckedServices(results, dev, bin, dir)
 	}
 	if s.jobs.MatchString("launch") {
 		measureLaunches(results, podmanRun, s.rounds*launchesEachRound)

@@ -62,6 +62,10 @@ func check(err error) {
 }
 
 func main() {
+	if os.Getenv(listenEnv) != "" {
+		sendListener()
+		return
+	}
 	s := parseFlags()
 	check(errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT"))) // the servers have their defaults
 	if dir := os.Getenv(containersEnv); dir != "" {

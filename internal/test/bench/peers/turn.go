@@ -167,9 +167,13 @@ func (t *turn) measure(job string, prepare func(connection) func()) {
 
 func (t *turn) profileOf(name string) {
 	if m, ok := t.system.(*muster); ok && t.profile != "" {
-		file := strings.NewReplacer(", ", "-", " ", "-").Replace(m.name()+" "+name) + ".prof"
-		check(os.WriteFile(filepath.Join(t.profile, file), m.profile(t.lasts), 0o600))
+		writeProfile(t.profile, m.name()+" "+name, m.profile(t.lasts))
 	}
+}
+
+func writeProfile(dir, name string, profile []byte) {
+	file := strings.NewReplacer(", ", "-", " ", "-").Replace(name) + ".prof"
+	check(os.WriteFile(filepath.Join(dir, file), profile, 0o600))
 }
 
 func (t *turn) restart() {

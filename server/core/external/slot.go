@@ -25,7 +25,8 @@ func (s slot) offsetIn(interval time.Duration) time.Duration {
 //
 // Checks should run together, because they then notice a cut-off together, and no name is empty while the majority
 // forms. But a resolver refuses a large burst of queries, and working sites would fail their checks. So a slot is filled
-// before the next one is used. The loop of the area pauses after it is woken, so it commits a slot's results at once.
+// before the next one is used. The loop of the area pauses after a silence has woken it, so it commits a slot's
+// results together.
 type slots [slotsPerInterval]int
 
 // take adds the checks of a service to the first slot that has room, or else to the emptiest one.

@@ -99,7 +99,7 @@ func TestExec_EndsWithAKey(t *testing.T) {
 	t.Parallel()
 	w := newAccessCluster(t)
 	revoke := func(key string) {
-		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))
+		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q, acknowledge: "NODE_IN_USE"}) { revision } }`, idOf(key)))
 	}
 	for name, test := range map[string]struct {
 		lasts time.Duration // the caller's key; 0: until it is ended

@@ -80,7 +80,7 @@ func TestStreams_EndWithTheirKey(t *testing.T) {
 		}
 	}
 	revoke := func(key string) {
-		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))
+		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q, acknowledge: "NODE_IN_USE"}) { revision } }`, idOf(key)))
 	}
 	for name, test := range map[string]struct {
 		key   func() string
@@ -165,8 +165,12 @@ func TestStreams_GoOnWithinAnOverlap(t *testing.T) {
 		}
 	}
 	w.must(admin, fmt.Sprintf(`mutation { rotateAccessKey(input: {id: %q, overlap: "1h"}) { text } }`, idOf(key)))
+	if !lives(t, conn) {
+		t.Error("a second rotation has ended a stream within its overlap")
+	}
+	w.must(admin, fmt.Sprintf(`mutation { rotateAccessKey(input: {id: %q}) { text } }`, idOf(key)))
 	if code := ends(t, conn); code != 4403 {
-		t.Errorf("of the secret before the last: %d", code)
+		t.Errorf("close code after a rotation without an overlap = %d, want 4403", code)
 	}
 }
 

@@ -256,7 +256,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 	var dir string
 	w := newClusterThatLogs(t, slog.DiscardHandler, func(o *server.Options) { dir = o.DataDir })
 	revoke := func(key string) {
-		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))
+		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q, acknowledge: "NODE_IN_USE"}) { revision } }`, idOf(key)))
 	}
 	image, err := w.client(w.keys[admin]).ImportImage(t.Context(), "web", "", bytes.NewReader(tree(t, "a", 32<<20)))
 	if err != nil {

@@ -145,7 +145,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 	_, before := h.scrape(1, reader)
 	thief := h.from(1, had.Key(), had.Trust())
 	said := h.saidBy(t)
-	h.mustCLI("key", "revoke", key.ID)
+	h.mustCLI("key", "revoke", key.ID, "--acknowledge", "NODE_IN_USE")
 	revoked := time.Now()
 	if _, err := thief.Heartbeat(t.Context(), model.HeartbeatInput{UID: node.UID, Incarnation: node.Incarnation}); model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), key.ID+" (node light2) was revoked") {
 		t.Errorf("a beat right after it: %v", err)

@@ -69,6 +69,9 @@ func (s *diskFaults) now() (diskMode, time.Duration) {
 
 // inject delays or fails a step of a server's store.
 func (s *diskFaults) inject(l *serverRun, p store.Point) error {
+	if p == store.BeforeRead { // the simulation judges the server by its log, so that has to stay readable
+		return nil
+	}
 	mode, left := s.now()
 	random := s.random[p]
 	switch {

@@ -167,7 +167,7 @@ func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
 		changeGrants(t, node, model.GrantAccessKeyInput{Add: []string{"feed=prod/cache"}})
 		wantOnlyEntryInFeed(t, server, "cache")
 
-		_, _, err = server.Access.RevokeAccessKey(fixture.Ctx, node.key.Key)
+		_, _, err = server.Access.RevokeAccessKey(fixture.Ctx, node.key.Key, model.WarnNodeInUse)
 		fixture.NoError(t, err)
 		wantWithdrawnBecause(t, server, cache, "no longer valid")
 	})

@@ -359,6 +359,7 @@ func TestLease_InAnInstanceIsAnOutageUntilThatIsTerminated(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{})
 		s, in := &healthtest.ExternalSite{Server: h.Server, T: t}, healthtest.InCluster("prod", healthtest.Lease(1))
 		in.Address, in.InstanceID, in.Checks[0].Name = "", h.TheInstance.ID, "c"
+		in.Checks[0].Kind, in.Checks[0].Port = model.TCPCheck, 80 // so that its node runs it
 		in.RegisterWhenStable[0].Address = healthtest.HostAt(1)
 		service := s.RegisterAs(fixture.Ctx, in, "")
 		healthtest.ReportRun(t, h, service, model.CheckResult{Status: model.CheckOK}, 3)

@@ -36,7 +36,7 @@ func confirmationLists() []confirmationList {
 		{"model.RiskCodes", "`--acknowledge`, or the input field `acknowledge`"},
 		{"stack.codesOfYes", "`--acknowledge` or `--yes`"},
 		{"stack.askedWarnings", "`--acknowledge`"},
-		{"access.SendInterrupting", "`--acknowledge`"},
+		{"kit.SendInterrupting", "`--acknowledge`"},
 		{"compose.AccessRiskCodes", "`--acknowledge`"},
 	}
 }

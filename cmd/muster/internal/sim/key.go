@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -31,6 +32,7 @@ func (s *simulation) agentsKey(ctx context.Context) (text string, giveBack func(
 	return *made.Text, func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeTime)
 		defer cancel()
+		ctx = client.WithAcknowledge(ctx, model.WarnNodeInUse) // the simulated nodes may stay in the cluster
 		if _, err := s.api.RevokeAccessKey(ctx, made.AccessKey.ID); err != nil {
 			s.o.Logger.Warn("the agents' key is left: revoke it", "key", made.AccessKey.ID, "err", err)
 		}

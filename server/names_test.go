@@ -84,7 +84,7 @@ func namedCalls() map[string]namedCall {
 	add("services.filter.instanceId", "instance", "query", inInstance, "edges { node { instanceId } }")
 	add("serviceChanges.filter.instanceId", "instance", "subscription", inInstance, host)
 	add("changes.objectId", "service", "query", "objectId: %q", "edges { node { objectId } }")
-	add("why.id", "service", "query", "id: %q", "id")
+	add("why.id", "service", "query", "id: %q", "subjectId")
 	add("usageHistory.id", "service", "query", "id: %q", "step")
 	add("timeline.filter.objectId", "service", "query", "filter: {objectId: %q}", "edges { node { change { objectId } } }")
 	add("auditLog.filter.key", "accessKey", "query", "filter: {key: %q}", "edges { node { key } }")

@@ -34,9 +34,16 @@ func (u *upgrade) keep() {
 			s, err = u.api.Service(u.t.Context(), model.ServiceID(u.made["deploy-"+k.node.id()]))
 			return err == nil && s.Status == model.ServiceRunning && s.Health == model.HealthOK
 		})
-		var shown struct{ Publish struct{ Port int } }
+		// Releases before 0.12.0 print publish, and the later ones ports.
+		var shown struct {
+			Publish struct{ Port int }
+			Ports   []struct{ Port int }
+		}
 		check(u.t, json.Unmarshal(u.runReleased("service", "show", string(s.ID), "-o", "json"), &shown))
 		k.service, k.port = s, shown.Publish.Port
+		if len(shown.Ports) > 0 {
+			k.port = shown.Ports[0].Port
+		}
 		k.instance = u.instanceOf(s)
 		u.names = append(u.names, k.instance.Machine)
 		k.payload, k.worker = processOf(u.t, k.instance.PID), processOf(u.t, s.PID)

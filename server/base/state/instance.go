@@ -60,7 +60,23 @@ func instanceIndexes() []*tableIndex {
 		index(byName, givenName, optional),
 		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),
 		index(byCloning, cloningKey, optional),
+		index(byUnconfined, unconfinedKey, optional),
 	}
+}
+
+const byUnconfined = "unconfined"
+
+func unconfinedKey(i *model.Instance) string {
+	if i.OwnerPath() == "" && i.HasUnchosenSysAdmin() {
+		return byUnconfined
+	}
+	return ""
+}
+
+// UnconfinedInstances walks the instances without an owner in which root has SYS_ADMIN over the node, although nobody has
+// chosen that. It ignores the scope.
+func UnconfinedInstances(v View) iter.Seq[*model.Instance] {
+	return tableInstance.all(v, byUnconfined, byUnconfined)
 }
 
 // instanceChanged updates the allocations of nodes and the services of the instance.

@@ -34,9 +34,9 @@ func isAtRest(i *model.Instance) bool { return i.HasEnded() && i.RestartAt == ni
 // UnconfinedNotices returns a notice for each instance without an owner in which root has SYS_ADMIN over the node,
 // unless a person has chosen that.
 func UnconfinedNotices(v View) (notices []state.Symptom) {
-	for instance := range v.Instances() {
+	for instance := range state.UnconfinedInstances(v) {
 		isWanted := instance.Desired != model.WantTerminated && instance.Status != model.Unknown
-		if !instance.HasUnchosenSysAdmin() || !isWanted || instance.OwnerPath() != "" || state.IsManaged(v, instance) {
+		if !isWanted || state.IsManaged(v, instance) {
 			continue
 		}
 		name := cmp.Or(instance.Name, string(instance.ID))

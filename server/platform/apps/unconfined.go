@@ -12,8 +12,8 @@ import (
 // UnconfinedNotices returns a notice for each app whose replicas have SYS_ADMIN over their nodes only because the app is
 // older than model.ConfinedDefaults.
 func UnconfinedNotices(v View) (notices []state.Symptom) {
-	for app := range appstate.Apps(v) {
-		if app.DefaultsVersion >= model.ConfinedDefaults || app.Desired == model.WantTerminated {
+	for app := range appstate.AppsBeforeConfinement(v) {
+		if app.Desired == model.WantTerminated {
 			continue
 		}
 		release := appstate.Release(v, app.ID, cmp.Or(app.TargetRelease, app.LatestRelease))

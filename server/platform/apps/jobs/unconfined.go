@@ -10,9 +10,8 @@ import (
 // UnconfinedNotices returns a notice for each job whose runs have SYS_ADMIN over their nodes only because the job is
 // older than model.ConfinedDefaults. The job of an app follows that app, which has its own notice.
 func UnconfinedNotices(v View, defaultRegistry string) (notices []state.Symptom) {
-	for _, job := range appstate.JobsIn(v, "") {
-		isConfined := job.UserNamespace || job.DefaultsVersion >= model.ConfinedDefaults
-		if job.App != "" || isConfined || !state.FindImage(v, job.Image, defaultRegistry).HasSystemCapabilities() {
+	for _, job := range appstate.Jobs.Tagged(v, appstate.Unconfined) {
+		if job.UserNamespace || !state.FindImage(v, job.Image, defaultRegistry).HasSystemCapabilities() {
 			continue
 		}
 		confine := model.Remedy{

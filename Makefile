@@ -23,6 +23,8 @@ export GOTOOLCHAIN := $(TOOLCHAIN)
 endif
 # The set of tests: quick, ci or all. See internal/test/tier/rules.go.
 TIER := quick
+# Tests without a network run the programs of these releases, and cannot download the modules to build them.
+OFFLINE_RELEASES := 3d51939 $(file <internal/test/compat/baseline/COMMIT)
 # Without paths in the build, all clones and copies of the tree share one build cache.
 BUILD_FLAGS := -trimpath
 # Debug information costs build time, and only a debugger needs it: stack traces and profiles work without.
@@ -67,6 +69,7 @@ help: ## list the targets
 setup: ## get this machine ready for the tests of TIER: as root install, else say what to install
 	@internal/build/setup.sh $(TIER)
 	@[ $(TIER) = quick ] || internal/build/console-check.sh --install
+	@[ $(TIER) = quick ] || for commit in $(OFFLINE_RELEASES); do internal/build/released.sh $$commit >/dev/null; done
 
 env: ## print the settings with which go shares the build cache of make: eval "$(make -s env)"
 	@printf 'export GOFLAGS=%q CGO_CFLAGS=%q\n' "$$GOFLAGS" "$${CGO_CFLAGS:-}"

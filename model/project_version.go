@@ -19,6 +19,8 @@ type AppliedProject struct {
 	Volumes []string `json:"volumes"`
 	// Nodes has the last nodes of removed apps by their names, so that these return to their ports and host paths.
 	Nodes map[string]NodeUID `json:"nodes,omitempty"`
+	// Mounts has the mounts to which removed apps last wrote, by the names of the apps. It is not part of the API.
+	Mounts map[string][]VolumeMount `json:"mounts,omitempty"`
 	// InPlaceNode is the node on which its paths in place were last deployed, or "". It is not part of the API.
 	InPlaceNode NodeUID `json:"inPlaceNode,omitempty"`
 	// DeletesVolumes reports that the removal in progress includes Volumes.

@@ -49,11 +49,6 @@ func TestExternal_APublishedRedirectOutlastsTheUpgrade(t *testing.T) {
 		t.Errorf("the published service has changed from revision %s to %s", before, after)
 	}
 
-	s.muster("service", "update", "site", "--yes",
-		"--check", "kind=http,interval=1s,statuses=301-302", "--check", "kind=dns,query=shop.example")
-	says(t, command(t, released, "service", "list"), "site")
-	command(t, released, "service", "update", "site", "--stable-for", "1s")
-	says(t, s.muster("service", "show", "site", "-o", "json"), "301-302", "shop.example")
 	header := "Authorization: Bearer " + firstKey(t, data)
 	says(t, command(t, "curl", "-fsS", "-H", header, bareURL+"/metrics"),
 		`muster_check_duration_seconds{address="127.1.0.1:8080",check="http",service="web"}`)

@@ -73,6 +73,8 @@ func asFormer(h *model.Host) *model.Host {
 		Name:        h.Name,
 		Path:        h.Path,
 		AppName:     h.AppName,
+		Port:        h.Port,
+		StripPath:   h.StripPath,
 		Users:       h.Users,
 		AllowFrom:   h.AllowFrom,
 		ForwardAuth: h.ForwardAuth,
@@ -171,7 +173,7 @@ func recordFormerOfInstance(w *Writes, h *model.Host) {
 		ended := slices.DeleteFunc(slices.Clone(known), func(old *model.Host) bool { return keyOf(old) == keyOf(h) })
 		if isRestricted(h) {
 			former := asFormer(h)
-			former.AppID, former.Port = h.AppID, h.Port
+			former.AppID = h.AppID
 			ended = append(ended, former)
 		} else if len(ended) == len(known) {
 			return nil

@@ -26,7 +26,8 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 			continue
 		}
 		wasNarrowed := had != notForwarded || earlier.reachOf(m) >= has
-		replacesGuards := present.isGuarded(before, m.Target) && !site.isGuarded(after, m.Target) // or it is a bypass
+		wasGuarded := present.isGuarded(before, m.Target) || site.hasLostGuards(before, m.Target)
+		replacesGuards := wasGuarded && !site.isGuarded(after, m.Target) // or it is a bypass
 		switch {
 		case wasNarrowed, replacesGuards:
 			found = append(found, base.Finding{Warning: site.warnOfWiderPort(m), App: id})
@@ -63,11 +64,23 @@ func replacedPorts(v View, id model.AppID) (site Site) {
 
 // isGuarded reports whether a port of a site has desired hosts, and only restricted ones.
 func (s *Site) isGuarded(v View, port int) bool {
+	own := s.desiredHostsAt(v, port)
+	return len(own) > 0 && !slices.ContainsFunc(own, admitsEverybody)
+}
+
+// hasLostGuards reports whether a port of an app has no hosts, because its restricted hosts have been removed.
+func (s *Site) hasLostGuards(v View, port int) bool {
+	wasGuard := func(h *model.Host) bool {
+		return h.AppName == s.owner.name && cmp.Or(h.Port, s.defaultPort) == port && isRestricted(h)
+	}
+	return slices.ContainsFunc(formerHostsOf(v, s.owner.project), wasGuard) && len(s.desiredHostsAt(v, port)) == 0
+}
+
+func (s *Site) desiredHostsAt(v View, port int) []*model.Host {
 	t := touched{projects: []string{s.owner.project}, keys: keysOfOwner(v, s.owner.id)}
-	own := slices.DeleteFunc(t.desiredRoutes(v).servingHosts(), func(h *model.Host) bool {
+	return slices.DeleteFunc(t.desiredRoutes(v).servingHosts(), func(h *model.Host) bool {
 		return h.AppID != s.owner.id || cmp.Or(h.Port, s.defaultPort) != port
 	})
-	return len(own) > 0 && !slices.ContainsFunc(own, admitsEverybody)
 }
 
 // reach says who can connect to a forwarded port.

@@ -162,3 +162,67 @@ func TestJudge_ARemovedAppGetsItsDomainBackWithItsLogin(t *testing.T) {
 		fixture.Equal(t, "the logins with their hashes", strings.Join(logins, " "), strings.Join(got, " "))
 	})
 }
+
+// Each of these edits is harmless by itself, but the last one shows everybody the pages that had a login.
+func TestJudge_NoSeriesOfEditsOpensRestrictedPages(t *testing.T) {
+	t.Parallel()
+	change := func(hosts ...model.HostInput) model.DeployAppInput {
+		return model.DeployAppInput{Name: "web", Hosts: hosts}
+	}
+	remove := func(key string) model.DeployAppInput {
+		return model.DeployAppInput{Name: "web", RemoveHosts: []string{key}}
+	}
+	adminPort := withLogin("admin.localhost")
+	adminPort.Port = new(81)
+	twoPorts := webWithPort("", true)
+	twoPorts.Runtime.Ports = append(twoPorts.Runtime.Ports, model.PortMapping{Port: 8081, Target: 81})
+	for _, c := range []struct {
+		name     string
+		earlier  []model.DeployAppInput
+		last     model.DeployAppInput
+		wantRisk string
+	}{{
+		name:     "a public domain moves to the port of a restricted one",
+		earlier:  []model.DeployAppInput{change(model.HostInput{Host: "a.localhost"}, adminPort)},
+		last:     change(model.HostInput{Host: "a.localhost", Port: new(81)}),
+		wantRisk: "PATH_OPENED:a.localhost",
+	}, {
+		name:     "a public path is stripped, and so leads to the restricted root",
+		earlier:  []model.DeployAppInput{change(withLogin("a.localhost"), model.HostInput{Host: "a.localhost/api"})},
+		last:     change(model.HostInput{Host: "a.localhost/api", StripPath: new(true)}),
+		wantRisk: "PATH_OPENED:a.localhost/api",
+	}, {
+		name:     "a new domain gets the port of a removed one",
+		earlier:  []model.DeployAppInput{change(adminPort), remove("admin.localhost")},
+		last:     change(model.HostInput{Host: "new.localhost", Port: new(81)}),
+		wantRisk: "PATH_OPENED:new.localhost",
+	}, {
+		name:     "a forwarded port follows a removed domain",
+		earlier:  []model.DeployAppInput{change(withLogin("a.localhost")), remove("a.localhost")},
+		last:     webWithPort("", false),
+		wantRisk: "PATH_OPENED:web:80",
+	}, {
+		name:     "a domain loses its login while it redirects",
+		earlier:  []model.DeployAppInput{change(withLogin("a.localhost"))},
+		last:     change(model.HostInput{Host: "a.localhost", Logins: []string{}, RedirectTo: new("b.localhost")}),
+		wantRisk: "PATH_OPENED:a.localhost",
+	}, {
+		name:     "a restricted domain moves to another forwarded port",
+		earlier:  []model.DeployAppInput{twoPorts, change(withLogin("admin.localhost"))},
+		last:     change(adminPort),
+		wantRisk: "PATH_OPENED:web:81",
+	}} {
+		t.Run(c.name, func(t *testing.T) {
+			fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+				f.MustDeploy(fixture.WebApp(1))
+				for _, in := range c.earlier {
+					f.MustDeploy(in)
+				}
+
+				_, err := f.Apps.DeployApp(fixture.Ctx, c.last)
+
+				wantRisks(t, err, c.wantRisk)
+			})
+		})
+	}
+}

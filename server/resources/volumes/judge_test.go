@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -178,4 +179,55 @@ func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestJudge_AVolumeThatAFileSharesStillHasOneReplicaOfEachService(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		plan := s.Up(fixture.ShopFile("db @rows", "init @rows"))
+		for _, a := range plan.Apps {
+			fixture.Equal(t, "the warnings of "+a.Name, []model.Warning{}, a.Plan.Warnings)
+		}
+		scaled := fixture.ShopFile("db @rows", "init @rows")
+		scaled.Apps[0].App.Replicas = new(2)
+
+		_, _, err := s.Versions.Apply(fixture.Ctx, scaled)
+
+		fixture.Equal(t, "the risks", "VOLUME_SHARED:rows", riskNames(err))
+	})
+}
+
+func TestJudge_DownAndUpChangeDataNoMoreEasilyThanAnUpdate(t *testing.T) {
+	t.Parallel()
+	for name, older := range map[string]string{"older data": "db @pg16", "no data": "db"} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+				s.Up(fixture.ShopFile("db @pg16"))
+				s.Up(fixture.ShopFile("db @pg17"), model.WarnVolumeLeftBehind)
+				s.Down(false, model.ProjectRemoved)
+
+				_, _, err := s.Versions.Apply(fixture.Ctx, fixture.ShopFile(older))
+
+				fixture.Equal(t, "the risks", "VOLUME_LEFT_BEHIND:pg17", riskNames(err))
+				s.Up(fixture.ShopFile("db @pg17"))
+			})
+		})
+	}
+}
+
+func TestJudge_ANewAppWaitsForTheLastWriteOfARemovedOne(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		_, _, _, err := f.Apps.RemoveApp(fixture.Ctx, "shop/db", nil)
+		fixture.NoError(t, err)
+		successor := fixture.WebApp(1)
+		successor.Volumes = []model.VolumeMount{{HostPath: "/srv/db", Path: "/files"}}
+		f.MustDeploy(successor)
+
+		f.AdvanceUnreported(2 * time.Second) // the node has not reported the end of the removed replica yet
+
+		f.Has(appstate.AppAt(f.View(), "web").StatusReason, "still writes to /srv/db")
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the status", model.AppRunning, appstate.AppAt(f.View(), "web").Status)
+	})
 }

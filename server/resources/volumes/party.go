@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"cmp"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -188,14 +189,36 @@ func (p party) writingMount(m model.VolumeMount) (_ partyMount, found bool) {
 	return partyMount{}, false
 }
 
+// usersOfSource walks the users that may write to the files of a mount.
+func usersOfSource(v View, m model.VolumeMount) iter.Seq[state.User] {
+	if m.Name == "" {
+		return state.WritersOfPath(v, m.HostPath)
+	}
+	return state.UsersOf(v, state.Volume, m.Name)
+}
+
+// InstancesWritingTo walks the instances, including replicas, that write to the same data as a mount does.
+func InstancesWritingTo(v View, m model.VolumeMount) iter.Seq[*model.Instance] {
+	return func(yield func(*model.Instance) bool) {
+		if m.ReadOnly || m.Shared || !holdsData(m) {
+			return
+		}
+		for u := range usersOfSource(v, m) {
+			if u.Kind != state.InstanceUser {
+				continue
+			}
+			_, writes := party{mounts: singleMounts(u.Instance.Volumes)}.writingMount(m)
+			if writes && !yield(u.Instance) {
+				return
+			}
+		}
+	}
+}
+
 // otherWriters returns the parties that write to the files of a mount, independently of one party.
 func otherWriters(v View, p party, m model.VolumeMount) (others []party) {
-	users := state.UsersOf(v, state.Volume, m.Name)
-	if m.Name == "" {
-		users = state.WritersOfPath(v, m.HostPath)
-	}
 	isListed := map[string]bool{}
-	for u := range users {
+	for u := range usersOfSource(v, m) {
 		other := userParty(v, u)
 		if _, writes := other.writingMount(m); writes && !isListed[other.name] && areIndependent(p, other, m) {
 			isListed[other.name] = true
@@ -212,11 +235,7 @@ func areIndependent(p, other party, m model.VolumeMount) bool {
 	switch {
 	case p.name == other.name, p.isLost, other.isLost:
 		return false
-	case isOneProject && (p.isJob || other.isJob):
-		return false
-	case isOneFile && (other.app.Member.Pruned || slices.Contains(other.app.Member.YieldsTo, p.app.ID)):
-		return false // the other app stops first
-	case isOneFile && m.HostPath != "": // the volumes that a file shares are marked as shared
+	case isOneFile, isOneProject && (p.isJob || other.isJob): // one owner arranges them
 		return false
 	}
 	return p.node == "" || other.node == "" || p.node == other.node // a node that is not chosen yet may be the same

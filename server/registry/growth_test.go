@@ -116,6 +116,8 @@ type sizedCluster func(testing.TB, int, fixture.Setup) (*fixture.Server, map[str
 
 // costs returns the rows that each operation reads and its allocations, with the background work that it causes.
 func costs(t *testing.T, cluster sizedCluster, size int, times int64) map[string]int64 {
+	// With several processors, chance decides how many commits one pass of a controller finds, and so how many it makes.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	all := map[string]int64{}
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
@@ -156,7 +158,8 @@ func compareCosts(t *testing.T, cluster sizedCluster, size int, times int64) {
 		if large[name]*2 > small[name]*3 {
 			t.Errorf("%s has grown by more than 1.5 times", name)
 		}
-		if strings.HasSuffix(name, " rows") && large[name]-small[name] >= int64(size-100) {
+		noise := small[name] / 100 // the order in which controllers wake changes their work by that much
+		if strings.HasSuffix(name, " rows") && large[name]-small[name]-noise >= int64(size-100) {
 			t.Errorf("%s has grown as by a walk over all objects", name)
 		}
 	}

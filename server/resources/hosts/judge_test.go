@@ -188,7 +188,7 @@ func TestJudge_NoSeriesOfEditsOpensRestrictedPages(t *testing.T) {
 		wantRisk: "PATH_OPENED:a.localhost",
 	}, {
 		name:     "a public path is stripped, and so leads to the restricted root",
-		earlier:  []model.DeployAppInput{change(withLogin("a.localhost"), model.HostInput{Host: "a.localhost/api"})},
+		earlier:  []model.DeployAppInput{change(withLogin("a.localhost"), declaredPublic("a.localhost/api"))},
 		last:     change(model.HostInput{Host: "a.localhost/api", StripPath: new(true)}),
 		wantRisk: "PATH_OPENED:a.localhost/api",
 	}, {

@@ -96,9 +96,13 @@ func (d *Directory) Apply(u *Update) {
 		d.indexApp(a, true)
 	}
 	for _, m := range u.Members {
-		d.indexMember(d.members[m.ID], false)
+		previous := d.members[m.ID]
+		if previous == m {
+			continue
+		}
 		d.members[m.ID] = m
-		d.indexMember(m, true)
+		d.indexMember(m, true) // first, so that the index need not delete and create the set of each name
+		d.indexMember(previous, false)
 	}
 }
 

@@ -69,7 +69,7 @@ type Change struct {
 	VolumeJob    *VolumeJob    `gorm:"-" json:"-"`
 	// Stored is the object of any other kind.
 	Stored *Object `gorm:"-" json:"-"`
-	// PresentSeverity may be set in a generated change that shows the present state.
+	// PresentSeverity may be set in a change that was generated or copied for a subscriber.
 	PresentSeverity Severity `gorm:"-" json:"-"`
 }
 
@@ -95,6 +95,12 @@ type Facets struct {
 	Paused bool `json:"paused,omitempty"`
 	// Severity is that of the record alone; empty in changes that earlier versions have stored.
 	Severity Severity `json:"severity,omitempty"`
+	// HadOtherReason reports that the record of a node, an instance or a service keeps its severity, but not its reason.
+	HadOtherReason bool `json:"hadOtherReason,omitempty"`
+	// HadEntries reports that a service was in the discovery feed. It is recorded only if the change leaves a WARNING.
+	HadEntries bool `json:"hadEntries,omitempty"`
+	// FeedNames are the names that a service with a problem asked for; nil if the change has left them as they were.
+	FeedNames *[]string `json:"feedNames,omitempty"`
 	// Maintenance reports that a service was in maintenance.
 	Maintenance bool `json:"maintenance,omitempty"`
 	// Name is the name of an instance; empty if the change has left it as it was.

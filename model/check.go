@@ -244,6 +244,9 @@ type CheckResult struct {
 	// Unconfirmed reports that the status of a check that connects is OK, although its last run has failed, or it has
 	// not run with its present settings. Checkers tell it to the server; it is not in the change log.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// MissedFor is the interval of a TTL check that is CRITICAL because no report came within it; otherwise 0. It is not
+	// part of the API, so agents don't send it.
+	MissedFor time.Duration `json:"missedFor,omitempty"`
 
 	// Only the results of external services have these.
 

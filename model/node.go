@@ -213,6 +213,10 @@ func (in *LabelInput) Validate() error {
 	return nil
 }
 
+// AcceptsInstances reports whether a node is in the cluster and not cordoned. A pruned node keeps its Schedulable, so
+// that it returns as it was.
+func (n *Node) AcceptsInstances() bool { return n.Live() && n.Schedulable }
+
 // NodeFilter selects nodes that match every given field.
 type NodeFilter struct {
 	Status      []NodeStatus `json:"status,omitempty"`
@@ -231,7 +235,7 @@ func (f *NodeFilter) Matches(n *Node) bool {
 	}
 	return (len(f.Status) == 0 || slices.Contains(f.Status, n.Status)) &&
 		(f.Role == nil || *f.Role == n.Role) &&
-		(f.Schedulable == nil || *f.Schedulable == n.Schedulable) &&
+		(f.Schedulable == nil || *f.Schedulable == n.AcceptsInstances()) &&
 		n.Labels.Matches(f.Labels) &&
 		(f.HasSeverity == nil || f.HasSeverity(n))
 }

@@ -80,6 +80,7 @@ type ServiceGroupFilter struct {
 	Name        *string    `json:"name,omitempty"`
 	Search      string     `json:"search,omitempty"` // a part of PROJECT/NAME, in any case
 	Severity    []Severity `json:"severity,omitempty"`
+	Labels      Map        `json:"labels,omitempty"` // of the app, or of any one service
 	WithRemoved bool       `json:"withRemoved,omitempty"`
 }
 

@@ -24,7 +24,8 @@ type Message struct {
 	Type     string         `json:"type"`
 	Cluster  string         `json:"cluster"`
 	Subject  string         `json:"subject"`
-	Code     string         `json:"code,omitempty"` // of the problem
+	Labels   model.Map      `json:"labels,omitempty"` // of the subject
+	Code     string         `json:"code,omitempty"`   // of the problem
 	Severity model.Severity `json:"severity"`
 	Summary  string         `json:"summary"`
 	Because  []string       `json:"because,omitempty"`

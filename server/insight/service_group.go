@@ -95,8 +95,12 @@ func (r *Area) UncountedServiceGroups(
 	if err != nil {
 		return nil, err
 	}
+	keys := explain.GroupKeysAfter(judge.View, after, maps.Keys(recorded))
+	if len(filter.Labels) > 0 {
+		keys = slices.Values(explain.LabeledGroupsAfter(judge.View, filter.Labels, after))
+	}
 	groups := func(yield func(*explain.Group) bool) {
-		for key := range state.Where(explain.GroupKeysAfter(judge.View, after, maps.Keys(recorded)), filter.MatchesKey) {
+		for key := range state.Where(keys, filter.MatchesKey) {
 			group := judge.Group(key)
 			isListed := (!group.Removed || recorded[key]) && filter.MatchesSeverity(group.Severity)
 			if isListed && !yield(group) {
@@ -118,7 +122,7 @@ func (r *Area) UncountedServiceGroups(
 func (r *Area) recordedGroups(
 	ctx context.Context, v View, filter *model.ServiceGroupFilter,
 ) (map[model.GroupKey]bool, error) {
-	if !filter.WithRemoved || !v.Scope.All() || r.IsPast() {
+	if !filter.WithRemoved || len(filter.Labels) > 0 || !v.Scope.All() || r.IsPast() {
 		return nil, nil
 	}
 	keys, err := r.uptime.Recorded(ctx)
@@ -132,7 +136,7 @@ func (r *Area) recordedGroups(
 func (r *Area) findGroups(
 	ctx context.Context, judge explain.Explainer, filter *model.ServiceGroupFilter,
 ) (map[model.GroupKey]*explain.Group, error) {
-	groups := judge.Groups(filter.MatchesKey)
+	groups := judgeSelectedGroups(judge, filter)
 	recorded, err := r.recordedGroups(ctx, judge.View, filter)
 	if err != nil {
 		return nil, err
@@ -146,6 +150,20 @@ func (r *Area) findGroups(
 		return !filter.MatchesSeverity(group.Severity)
 	})
 	return groups, nil
+}
+
+// judgeSelectedGroups judges the groups that are not removed, and whose keys and labels a filter selects.
+func judgeSelectedGroups(judge explain.Explainer, filter *model.ServiceGroupFilter) map[model.GroupKey]*explain.Group {
+	if len(filter.Labels) == 0 {
+		return judge.Groups(filter.MatchesKey)
+	}
+	groups := map[model.GroupKey]*explain.Group{}
+	for key := range state.Where(slices.Values(explain.LabeledGroupsAfter(judge.View, filter.Labels, "")), filter.MatchesKey) {
+		if group := judge.Group(key); !group.Removed {
+			groups[key] = group
+		}
+	}
+	return groups
 }
 
 // AllServiceGroups returns the groups that the caller may see, in no order.

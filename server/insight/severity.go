@@ -9,9 +9,9 @@ import (
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 )
 
-// EventSeverity returns how well the object of an event of WatchHealth is, or nil if the event has no object. A change
-// of an object is judged by itself, so that it reads the same when it is delivered late. A condition of the cluster is
-// as severe as its present problems.
+// EventSeverity returns how well the object of an event of WatchHealth is, or nil if the event has no object. The
+// subscription has already judged nodes, instances, services and all objects of the present state. A condition of the
+// cluster is as severe as its present problems.
 func (r *Area) EventSeverity(ctx context.Context, event *model.Event) *model.Severity {
 	if event.Kind == "" {
 		return nil
@@ -41,16 +41,14 @@ func (r *Area) ServiceVerdict(ctx context.Context, service *model.Service) model
 	return r.quickExplainer(ctx).ServiceVerdict(service)
 }
 
-// InstanceReason says why an instance has a problem, or returns "" if it has none.
+// InstanceReason says why an instance has its severity.
 func (r *Area) InstanceReason(ctx context.Context, instance *model.Instance) string {
-	explainer := r.quickExplainer(ctx)
-	return explainer.InstanceReason(instance, explainer.InstanceVerdict(instance).Severity)
+	return r.quickExplainer(ctx).InstanceRating(instance).Reason
 }
 
-// ServiceReason says why a service has a problem, or returns "" if it has none.
+// ServiceReason says why a service has its severity.
 func (r *Area) ServiceReason(ctx context.Context, service *model.Service) string {
-	explainer := r.quickExplainer(ctx)
-	return explainer.ServiceReason(service, explainer.ServiceVerdict(service).Severity)
+	return r.quickExplainer(ctx).ServiceRating(service).Reason
 }
 
 // ProjectVerdict returns the state of a project in one word, and the main reason.
@@ -71,15 +69,20 @@ func (r *Area) judgeProject(
 	return explainer.ProjectVerdict(project, projects.AppsOf(explainer.View, project.Name), problems)
 }
 
-// WatchedSeverity judges an object of the present state for a watcher of all health. Domains and projects need facts
-// from their own areas.
+// WatchedSeverity judges an app, a project, a domain or a condition of the present state for a subscriber.
 func (r *Area) WatchedSeverity(explainer explain.Explainer, object *model.Change) model.Severity {
-	if object.Kind == model.KindHost {
+	switch {
+	case object.Kind == model.KindCluster:
+		return explain.ClusterConditionSeverity(explainer.View, object)
+	case object.Kind == model.KindHost:
 		return r.hosts.ChangedHost(object).Severity
-	}
-	if object.Kind == model.KindProject && state.HasProblem(explainer.View, object.ObjectID) {
+	case object.Kind == model.KindProject && state.HasProblem(explainer.View, object.ObjectID):
 		verdict, _ := r.judgeProject(explainer, state.Projects.Changed(object))
 		return verdict.Severity
+	case object.Kind == model.KindApp:
+		if severity := explainer.AppVerdict(object.App).Severity; severity.IsProblem() {
+			return severity
+		}
 	}
-	return explain.SeverityForAll(explainer, object)
+	return explain.ChangeSeverity(object)
 }

@@ -2,6 +2,7 @@ package insight_test
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -105,7 +106,7 @@ func TestSeverity_AResumedWatcherLearnsThatAnInstanceHasStarted(t *testing.T) {
 }
 
 // wantAfterStartOfInstance registers api with some checks, and stops and starts its instance. A new watcher and one that
-// has paused meanwhile must then get the same event.
+// has paused meanwhile must then both know that it is BUSY.
 func wantAfterStartOfInstance(t *testing.T, event string, checks ...model.Check) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{})
@@ -127,6 +128,10 @@ func wantAfterStartOfInstance(t *testing.T, event string, checks ...model.Check)
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(h.Service(service.ID), model.ServiceRunning, model.HealthUnknown))
 		want := []string{event}
 		fixture.Equal(t, "a new watcher", want, severities(watch.Request{Initial: true}))
-		fixture.Equal(t, "the resumed watcher", want, slices.Compact(severities(watch.Request{Since: &paused})))
+		resumed := severities(watch.Request{Since: &paused})
+		isOther := func(event string) bool { return !strings.HasSuffix(event, " BUSY") }
+		if len(resumed) == 0 || slices.ContainsFunc(resumed, isOther) {
+			t.Errorf("the resumed watcher got %q, want only BUSY", resumed)
+		}
 	})
 }

@@ -74,7 +74,7 @@ func (c *scriptedCluster) readViews() healthViews {
 
 // disagreements returns a sentence for each broken rule:
 //
-//  1. All views give an object one severity, and one reason if that is a problem.
+//  1. All views give an object one severity and one reason. Only an app that is well needs no reason.
 //  2. The cluster has the severity of its worst problem, and a problem exactly if one of its objects has.
 //  3. A service that is CRITICAL because it is unhealthy has no fresh entry in the feed.
 func (c *scriptedCluster) disagreements(views healthViews) (faults []string) {
@@ -86,20 +86,15 @@ func (c *scriptedCluster) disagreements(views healthViews) (faults []string) {
 
 func disagreementsAbout(id string, said map[string]judgement) (faults []string) {
 	want := judgement{said[viewWhy].severity, said[viewConsole].reason}
-	if want.severity.IsProblem() && want.reason == "" {
-		faults = append(faults, id+" has a problem without a reason")
+	isApp := strings.HasPrefix(id, "app-")
+	needsReason := want.severity.IsProblem() || !isApp
+	if needsReason && want.reason == "" {
+		faults = append(faults, id+" has no reason")
 	}
-	isInstance, isApp := strings.HasPrefix(id, "i-"), strings.HasPrefix(id, "app-")
-	followsFromService := want.severity == model.SeverityBusy || strings.HasPrefix(want.reason, "its service")
 	for view, got := range said {
-		isPlain := view == viewPlain || view == viewNewPlain
-		// The one exception: without `all`, the events of an instance leave out its services.
-		if isInstance && isPlain && followsFromService && got.severity == model.SeverityOK {
-			continue
-		}
-		// The reason of an app follows its replicas, and a new reason alone causes no event.
+		// The reason of an app follows its replicas, and a new reason alone causes no event of the app.
 		mayLag := isApp && view == viewAll
-		hasReason := want.severity.IsProblem() && view != viewWhy && !mayLag
+		hasReason := needsReason && view != viewWhy && !mayLag
 		if got.severity != want.severity || hasReason && got.reason != want.reason {
 			faults = append(faults, fmt.Sprintf("%s is %+v, but %s says %+v", id, want, view, got))
 		}

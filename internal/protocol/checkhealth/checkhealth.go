@@ -6,6 +6,7 @@ package checkhealth
 import (
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,6 +21,9 @@ func Worst(results []model.CheckResult) (health model.ServiceHealth, reason stri
 			highest, worst = rank, result
 			reason = "its check " + result.Name + " is " + string(result.Status)
 		}
+	}
+	if worst.MissedFor > 0 {
+		reason += ": no report came within " + phrase.Span(worst.MissedFor)
 	}
 	return healths[highest], reason, worst
 }

@@ -347,7 +347,7 @@ func (v *serviceSite) checkFails(t *testing.T) {
 		}
 		v.ask(n, http.MethodPost, "/mend")
 		well := v.become(s, "healthy", healthy)
-		if *well.PID != *s.PID || well.Reason != "" {
+		if *well.PID != *s.PID || well.Severity != model.SeverityOK {
 			t.Errorf("on %s it is %+v", n.id(), well)
 		}
 		if got := v.turns(since, &model.HealthFilter{ServiceID: &s.ID}); !slices.Equal(got, []string{"service UNHEALTHY", "service HEALTHY"}) {

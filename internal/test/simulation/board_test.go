@@ -11,21 +11,25 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
+	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/registry/test/healthtest"
 )
 
-// board is a status board that keeps the last severity of each node, instance and service from healthChanges.
+// board is a status board that keeps the last severity and reason of each node, instance and service from healthChanges.
 // It has a random filter, with or without all, and loses its connection at random events.
 type board struct {
 	c      *cluster
 	random *random
 
-	mu         sync.Mutex
-	filter     model.HealthFilter
-	cursor     *model.Cursor
-	severities map[string]model.Severity // by id
+	mu      sync.Mutex
+	filter  model.HealthFilter
+	cursor  *model.Cursor
+	ratings map[string]explain.Rating // by id
+	objects map[string]*model.Change  // as the last events have them, by id
 }
 
 func (c *cluster) startBoards(count int) {
@@ -42,7 +46,7 @@ func (b *board) chooseFilter(l *serverRun) {
 	kinds := []model.ChangeKind{model.KindNode, model.KindInstance, model.KindService}
 	b.filter.Kinds = some(b.random, kinds, b.random.below(len(kinds)))
 	nodes, instances := slices.Collect(l.View().LiveNodes()), slices.Collect(l.View().Instances())
-	switch choice := b.random.below(5); {
+	switch choice := b.random.below(6); {
 	case choice == 0 && len(nodes) > 0:
 		b.filter.NodeID = new(string(pick(b.random, nodes).UID))
 	case choice == 1 && len(instances) > 0:
@@ -50,7 +54,9 @@ func (b *board) chooseFilter(l *serverRun) {
 	case choice == 2:
 		b.filter.Project = new("shop")
 	case choice == 3:
-		b.filter.Kinds, b.filter.Labels = nil, someTeam(b.random) // a selector refuses other kinds than services
+		b.filter.Kinds, b.filter.Labels = nil, someTeam(b.random)
+	case choice == 4 && len(nodes) > 0:
+		b.filter.Kinds, b.filter.Labels = nil, model.Map{"zone": pick(b.random, nodes).Labels["zone"]}
 	}
 }
 
@@ -77,7 +83,7 @@ func (b *board) read(l *serverRun, dropping float64) (isSynced bool) {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	if b.cursor == nil {
-		b.severities = map[string]model.Severity{}
+		b.ratings, b.objects = map[string]explain.Rating{}, map[string]*model.Change{}
 	}
 	events, err := l.Subscriptions.WatchHealth(ctx, new(b.filter), watch.Request{Since: b.cursor, Initial: true})
 	if err != nil { // the object of its filter is gone, or its cursor is too old
@@ -91,9 +97,10 @@ func (b *board) read(l *serverRun, dropping float64) (isSynced bool) {
 		case e.Type == model.EventSynced:
 			return true
 		case hasLine && e.Left:
-			delete(b.severities, e.ObjectID)
+			delete(b.ratings, e.ObjectID)
+			delete(b.objects, e.ObjectID)
 		case hasLine:
-			b.severities[e.ObjectID] = *l.Insight.EventSeverity(ctx, e)
+			b.ratings[e.ObjectID], b.objects[e.ObjectID] = healthtest.EventRating(ctx, l.Insight, e), e.Change
 		}
 		if e.Resume != nil && b.random.chance(dropping) {
 			break
@@ -102,7 +109,7 @@ func (b *board) read(l *serverRun, dropping float64) (isSynced bool) {
 	return false
 }
 
-// compare returns how the board differs from a new one and from the query of services, or "".
+// compare returns how the board differs from a new one, from the queries and from the overview, or "".
 func (b *board) compare(l *serverRun) string {
 	for !b.mu.TryLock() { // waiting for a mutex would stop the virtual time
 		pass(time.Millisecond)
@@ -119,38 +126,50 @@ func (b *board) compare(l *serverRun) string {
 	if !isSynced || !fresh.read(l, 0) {
 		return "a board cannot subscribe"
 	}
-	if !maps.Equal(b.severities, fresh.severities) {
+	if !maps.Equal(b.ratings, fresh.ratings) {
 		return fmt.Sprintf("a board for %s (all: %t) differs (-old +new):\n%s",
-			encoded(b.filter), b.filter.All, cmp.Diff(b.severities, fresh.severities))
+			encoded(b.filter), b.filter.All, cmp.Diff(b.ratings, fresh.ratings))
 	}
 	if text := b.compareSelection(l); text != "" {
 		return text
 	}
-	for id, severity := range b.severities {
-		s := l.View().Service(model.ServiceID(id))
-		if s == nil || s.Status != model.ServiceRunning || severity == l.Insight.ServiceVerdict(l.ctx, s).Severity {
-			continue
+	return fresh.compareWithQueries(l)
+}
+
+// compareWithQueries returns the first object of a new board whose severity or reason differs in its query or in the
+// overview, or "". The overview has no terminated instances, and no hidden ones.
+func (b *board) compareWithQueries(l *serverRun) string {
+	rows := healthtest.OverviewRatings(l.ctx, l.Insight, b.filter.Labels)
+	for _, id := range slices.Sorted(maps.Keys(b.objects)) {
+		object, shown := b.objects[id], b.ratings[id]
+		if queried := healthtest.QueryRating(l.ctx, l.Insight, object); shown != queried || shown.Reason == "" {
+			return fmt.Sprintf("a board shows %s as %v, and its query as %v", id, shown, queried)
 		}
-		if (severity == model.SeverityOK) != (l.Services.ServiceHealth(s) == model.HealthOK) {
-			return fmt.Sprintf("a board shows %s as %s, and a query as %s", id, severity, l.Services.ServiceHealth(s))
+		instance := base.ValueOrZero(explain.InstanceOf(l.View(), object))
+		isOmitted := instance.Status == model.Terminated || state.IsHidden(l.View(), instance.OwnerPath())
+		if row := rows[healthtest.OverviewID(object)]; row != shown && !isOmitted {
+			return fmt.Sprintf("a board shows %s as %v, and the overview as %v", id, shown, row)
 		}
 	}
 	return ""
 }
 
-// compareSelection returns how the services of a board with a selector differ from those with its labels, or "".
+// compareSelection returns how the objects of a board with a selector differ from those with its labels, or "".
 func (b *board) compareSelection(l *serverRun) string {
 	if b.filter.Labels == nil {
 		return ""
 	}
+	everything := &board{random: b.random}
+	if !everything.read(l, 0) {
+		return "a board cannot subscribe"
+	}
 	var labeled []string
-	for service := range l.View().Services() {
-		if state.IsListedService(service) && service.Labels.Matches(b.filter.Labels) {
-			labeled = append(labeled, string(service.ID))
+	for _, id := range slices.Sorted(maps.Keys(everything.objects)) {
+		if _, labels := state.LabelsAround(l.View(), everything.objects[id]); labels.Matches(b.filter.Labels) {
+			labeled = append(labeled, id)
 		}
 	}
-	slices.Sort(labeled)
-	shown := slices.Sorted(maps.Keys(b.severities))
+	shown := slices.Sorted(maps.Keys(b.ratings))
 	if !slices.Equal(shown, labeled) {
 		return fmt.Sprintf("a board for %v shows %v, but %v have those labels", b.filter.Labels, shown, labeled)
 	}
@@ -161,6 +180,12 @@ func (b *board) compareSelection(l *serverRun) string {
 func (c *cluster) checkBoards() (all []finding) {
 	for _, b := range c.boards {
 		if text := b.compare(c.serverRun.Load()); text != "" {
+			all = append(all, finding{invariant: mirrorsAgree, text: text})
+		}
+	}
+	everything := &board{random: newRandom(c.seed, "everything")}
+	if l := c.serverRun.Load(); everything.read(l, 0) {
+		if text := everything.compareWithQueries(l); text != "" {
 			all = append(all, finding{invariant: mirrorsAgree, text: text})
 		}
 	}
@@ -212,11 +237,11 @@ func describeHiddenOutage(l *serverRun, plain *board, cause *model.Why) string {
 		return describeHiddenProblem(l, cause.Code)
 	}
 	isDrainedNode := cause.Code == problemcode.NodeSilent && queried == model.SeverityWarning
-	if isDrainedNode && plain.severities[id] == queried { // the problems that follow from it make it critical
+	if isDrainedNode && plain.ratings[id].Severity == queried { // the problems that follow from it make it critical
 		return describeHiddenProblem(l, cause.Code)
 	}
-	if queried != model.SeverityCritical || plain.severities[id] != model.SeverityCritical {
-		return fmt.Sprintf("its query says %q, and a board %q", queried, plain.severities[id])
+	if queried != model.SeverityCritical || plain.ratings[id].Severity != model.SeverityCritical {
+		return fmt.Sprintf("its query says %q, and a board %q", queried, plain.ratings[id].Severity)
 	}
 	return ""
 }
@@ -230,7 +255,7 @@ func describeHiddenSelection(l *serverRun, r *random, service *model.Service) st
 	if !selecting.read(l, 0) {
 		return "a board with a selector cannot subscribe"
 	}
-	if shown := selecting.severities[string(service.ID)]; shown != model.SeverityCritical {
+	if shown := selecting.ratings[string(service.ID)].Severity; shown != model.SeverityCritical {
 		return fmt.Sprintf("a board for %v says %q", service.Labels, shown)
 	}
 	return ""

@@ -56,10 +56,15 @@ func StaleEntries(v View, name EntryName) iter.Seq[*model.Entry] {
 	return tableEntry.all(v, byStaleName, name)
 }
 
-func silentNames(service *model.Service) (names []string) {
+func silentNames(service *model.Service) []string {
 	if !IsSilent(service) || service.Gone() {
 		return nil
 	}
+	return entryNames(service)
+}
+
+// entryNames returns the names of the entries that a service asks for, sorted and each once.
+func entryNames(service *model.Service) (names []string) {
 	for _, spec := range service.RegisterWhenStable {
 		names = append(names, string(NameOfSpec(service, spec)))
 	}
@@ -92,4 +97,9 @@ func failedNames(service *model.Service) (keys []string) {
 // replicas and the scope.
 func FirstFailedService(v View, name EntryName, severity model.Severity) *model.Service {
 	return tableService.get(v, byFailedName, failedName(name, severity))
+}
+
+// NextFailedService is FirstFailedService among the services that are newer than the one with an id.
+func NextFailedService(v View, name EntryName, severity model.Severity, after model.ServiceID) *model.Service {
+	return tableService.firstFrom(v, byFailedName, failedName(name, severity), string(sequenced(after))+"\x00")
 }

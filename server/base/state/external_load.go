@@ -13,7 +13,7 @@ const CheckLoadUnit = 1_000_000
 type ExternalLoad struct {
 	Services int64
 	Checks   int64 // the load of the checks that connect; see CheckLoadUnit
-	// AnnotationBytes also counts manual entries, and the labels of all services.
+	// AnnotationBytes also counts manual entries, and the labels of all services but replicas.
 	AnnotationBytes int64
 }
 
@@ -30,7 +30,7 @@ func ExternalLoadAfter(v View, before, after *model.Service) (total ExternalLoad
 }
 
 func externalLoadOf(s *model.Service) ExternalLoad {
-	if s == nil || s.Gone() {
+	if s == nil || s.Gone() || s.Replica != nil {
 		return ExternalLoad{}
 	}
 	if s.External == nil {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -8,18 +9,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// tableFormerLabels has the labels that services have lost since the state was loaded. It is not stored.
+// tableFormerLabels has the labels that objects have lost since the state was loaded. It is not stored.
 const tableFormerLabels table[formerLabels] = "previous labels"
 
-// maxFormerLabels limits the sets of labels that are remembered for one service.
+// maxFormerLabels limits the sets of labels that are remembered for one object.
 const maxFormerLabels = 4
 
-// formerLabels has the newest sets of labels that a service has had before its present ones.
+// formerLabels has the newest sets of labels that an object has had before its present ones.
 type formerLabels struct {
-	service model.ServiceID
-	sets    []formerSet // the oldest first
-	// unknownUntil is when the service lost the labels that it had before the first set. Zero: it had no others.
-	unknownUntil time.Time
+	object string      // its id in the change log
+	sets   []formerSet // the oldest first
+	// droppedUntil is when the object lost the newest set that is no longer in sets. Zero: none was dropped.
+	droppedUntil time.Time
 }
 
 type formerSet struct {
@@ -28,51 +29,60 @@ type formerSet struct {
 }
 
 func formerLabelsSchema() *tableSchema {
-	return tableFormerLabels.schema(primaryText(func(row *formerLabels) model.ServiceID { return row.service }))
+	return tableFormerLabels.schema(primaryText(func(row *formerLabels) string { return row.object }))
 }
 
 // stampRelabeling records the time of a change that gives a service other labels, and the labels that it loses.
 func (b *Batch) stampRelabeling(c change[model.Service]) {
-	switch {
-	case c.before == nil:
-	case c.after == nil:
-		if row := tableFormerLabels.get(b.View, byID, c.before.ID); row != nil {
-			tableFormerLabels.delete(b, row)
-		}
-	case !maps.Equal(c.before.Labels, c.after.Labels):
-		b.rememberLabels(c.before)
+	if noteRelabeling(b, string(cmp.Or(c.after, c.before).ID), c, serviceLabels) {
 		c.after.RelabeledAt = new(b.meta.at)
 	}
 }
 
-func (b *Batch) rememberLabels(before *model.Service) {
-	row := formerLabels{service: before.ID}
-	if known := tableFormerLabels.get(b.View, byID, before.ID); known != nil {
-		row = *known
-	} else if before.RelabeledAt != nil {
-		row.unknownUntil = *before.RelabeledAt
+// noteRelabeling remembers the labels that a change takes from an object, and reports whether it changes any.
+func noteRelabeling[T any](b *Batch, id string, c change[T], labelsOf func(*T) model.Map) (isRelabeled bool) {
+	switch {
+	case c.before == nil:
+	case c.after == nil:
+		if row := tableFormerLabels.get(b.View, byID, id); row != nil {
+			tableFormerLabels.delete(b, row)
+		}
+	case !maps.Equal(labelsOf(c.before), labelsOf(c.after)):
+		b.rememberLabels(id, labelsOf(c.before))
+		return true
 	}
-	row.sets = append(slices.Clone(row.sets), formerSet{labels: before.Labels, until: b.meta.at})
+	return false
+}
+
+func (b *Batch) rememberLabels(id string, labels model.Map) {
+	row := formerLabels{object: id}
+	if known := tableFormerLabels.get(b.View, byID, id); known != nil {
+		row = *known
+	}
+	row.sets = append(slices.Clone(row.sets), formerSet{labels: labels, until: b.meta.at})
 	if len(row.sets) > maxFormerLabels {
-		row.unknownUntil, row.sets = row.sets[0].until, row.sets[1:]
+		row.droppedUntil, row.sets = row.sets[0].until, row.sets[1:]
 	}
 	tableFormerLabels.put(b, &row)
 }
 
-// FormerLabels returns the sets of labels that a service has lost at a time or later. isComplete is false if some of
-// them are unknown, as after a restart of the server.
-func FormerLabels(v View, service *model.Service, since time.Time) (sets []model.Map, isComplete bool) {
-	if service.RelabeledAt == nil || service.RelabeledAt.Before(since) {
-		return nil, true
+// FormerLabels returns the sets of labels that an object has lost at a time or later, by its id in the change log.
+// isComplete is false if some of them may be unknown, as after a restart of the server.
+func FormerLabels(v View, id string, since time.Time) (sets []model.Map, isComplete bool) {
+	if service := tableService.get(v, byID, model.ServiceID(id)); service != nil {
+		if service.RelabeledAt == nil || service.RelabeledAt.Before(since) { // only a service stores that time
+			return nil, true
+		}
 	}
-	row := tableFormerLabels.get(v, byID, service.ID)
+	isComplete = v.Meta().loadedAt.Before(since)
+	row := tableFormerLabels.get(v, byID, id)
 	if row == nil {
-		return nil, false
+		return nil, isComplete
 	}
 	for _, set := range row.sets {
 		if !set.until.Before(since) {
 			sets = append(sets, set.labels)
 		}
 	}
-	return sets, row.unknownUntil.Before(since)
+	return sets, isComplete && row.droppedUntil.Before(since)
 }

@@ -45,6 +45,8 @@ func instanceFacets(_ View, before, after *model.Instance) *model.Facets {
 		Type:     new(before.Type),
 		Severity: InstanceSeverity(before),
 	}
+	facets.HadOtherReason = facets.Severity == InstanceSeverity(after) &&
+		InstanceRecordReason(before) != InstanceRecordReason(after)
 	if before.Name != after.Name {
 		facets.Name = before.Name
 	}
@@ -61,6 +63,7 @@ func instanceIndexes() []*tableIndex {
 		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),
 		index(byCloning, cloningKey, optional),
 		index(byUnconfined, unconfinedKey, optional),
+		labelIndex(instanceLabels),
 	}
 }
 
@@ -93,6 +96,7 @@ func (b *Batch) instanceChanged(c change[model.Instance]) {
 		b.deleteResident(c.before)
 	}
 	b.indexResident(cmp.Or(c.after, c.before).ID)
+	noteRelabeling(b, string(cmp.Or(c.after, c.before).ID), c, instanceLabels)
 	b.follow(c)
 }
 

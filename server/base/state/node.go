@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/muster-cloud/muster/model"
@@ -28,16 +29,21 @@ func nodes() kind[model.NodeUID, model.Node] {
 		name:      func(n *model.Node) string { return string(n.ID) },
 		status:    func(n *model.Node) (string, string) { return string(n.Status), n.StatusReason },
 		mayBecome: mayBecome[model.NodeStatus],
-		facets: func(n *model.Node) *model.Facets {
-			return &model.Facets{
-				Labels:      n.Labels,
-				Role:        n.Role,
-				Schedulable: n.Schedulable,
-				Severity:    NodeVerdict(n).Severity,
-			}
-		},
-		changed: (*Batch).nodeChanged,
+		changed:   (*Batch).nodeChanged,
+
+		changedFacets: nodeFacets,
 	}
+}
+
+func nodeFacets(_ View, before, after *model.Node) *model.Facets {
+	facets := &model.Facets{
+		Labels:      before.Labels,
+		Role:        before.Role,
+		Schedulable: before.Schedulable,
+		Severity:    NodeVerdict(before).Severity,
+	}
+	facets.HadOtherReason = facets.Severity == NodeVerdict(after).Severity && NodeReason(before) != NodeReason(after)
+	return facets
 }
 
 func nodeIndexes() []*tableIndex {
@@ -46,6 +52,7 @@ func nodeIndexes() []*tableIndex {
 		index(bySubnet, func(n *model.Node) string { return n.Subnet }, text),
 		index(byBirth, func(n *model.Node) string { return n.BirthHash }, optional),
 		index(byMovesData, movesDataKey, optional),
+		labelIndex(nodeLabels),
 	}
 }
 
@@ -63,6 +70,7 @@ func NodesMovingData(v View) iter.Seq[*model.Node] { return tableNode.all(v, byM
 func (b *Batch) nodeChanged(c change[model.Node]) {
 	b.movePeer(c.before, c.after)
 	b.moveSubnet(c.before, c.after)
+	noteRelabeling(b, string(cmp.Or(c.after, c.before).UID), c, nodeLabels)
 	n := c.after
 	if n == nil {
 		b.deallocate(c.before.UID)

@@ -17,6 +17,7 @@ type Meta struct {
 	term       int64
 	Head       model.Position
 	at         time.Time // time of the newest change; never decreases
+	loadedAt   time.Time // the value of at when the state was loaded
 	Sequences  map[string]int64
 	Peers      uint64 // sum of peerSum over the live nodes
 }

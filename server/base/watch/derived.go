@@ -66,6 +66,9 @@ func (s *Scan) evaluate(c *model.Change) (hit, bool) {
 	h := hit{change: c}
 	h.deliver, h.left = s.spec.Match(c)
 	h.derives = s.spec.Deriver != nil && s.spec.Deriver.HasConsequences(c)
+	if h.deliver && s.spec.Describe != nil {
+		h.change = s.spec.Describe(c)
+	}
 	return h, h.deliver || h.derives || s.interruption(c) != ""
 }
 

@@ -14,6 +14,9 @@ type Spec struct {
 	// longer matches or was deleted. Followers share the result, so it must not depend on what one has received.
 	// If it depends on other objects, a Deriver must send the corrections when those change.
 	Match func(*model.Change) (deliver, left bool)
+	// Describe may replace a change that is delivered by a copy with more to say. Followers share the result, as they do
+	// that of Match. Nil: changes are delivered as they are.
+	Describe func(*model.Change) *model.Change
 	// Snapshot returns the present state as a sequence of generated changes, and its position. The state must be
 	// immutable. Nil: the subscription has no present state.
 	Snapshot func() (at model.Position, next func() (*model.Change, bool))

@@ -22,6 +22,7 @@ func DatedResults(before, reported []model.CheckResult, now time.Time) []model.C
 			Name:         result.Name,
 			Status:       result.Status,
 			Since:        &now,
+			MissedFor:    result.MissedFor,
 			Warning:      result.Warning,
 			WarningCause: result.WarningCause,
 			ReportedAt:   result.ReportedAt,

@@ -12,16 +12,41 @@ import (
 	"github.com/muster-cloud/muster/server/health/feedname"
 )
 
-// maxLostNames limits the names whose outage outlasts their last lease.
-const maxLostNames = model.MaxExternalServices
+// The limits of the expired leases that stay listed.
+const (
+	maxLostLeases       = model.MaxExternalServices
+	maxLostLeasesOfName = 100
+)
+
+// lostLeases counts the expired leases that stay listed.
+type lostLeases struct {
+	total  int
+	byName map[state.EntryName]int
+}
+
+func (l *lostLeases) add(lease *model.Service) {
+	l.total++
+	for _, spec := range lease.RegisterWhenStable {
+		l.byName[state.NameOfSpec(lease, spec)]++
+	}
+}
+
+// needs reports whether the outage of a name needs one more lease as its record. One lease shows the outage to those who
+// watch everything. But a board with a selector shows only the leases with its labels, so those stay too.
+func (l *lostLeases) needs(lease *model.Service, name state.EntryName) bool {
+	if l.total >= maxLostLeases || l.byName[name] >= maxLostLeasesOfName {
+		return false
+	}
+	return l.byName[name] == 0 || len(lease.Labels) > 0
+}
 
 // withOutage marks an expiring lease as the record of an outage, if no other service serves one of its feed names.
 // Without that record, removing the last service of a name would end the alert although the name is still down.
 //
-// One record for each name suffices. reported has the names that already have one, and withOutage adds those of this
-// lease. The returned copy keeps only the entries of these names, without annotations, because it may be stored for a
-// long time. A lease that was never published had no clients, and is returned unchanged.
-func withOutage(v View, lease *model.Service, reported map[state.EntryName]bool) *model.Service {
+// reported has the leases that are such records already, and withOutage adds this one. The returned copy keeps only the
+// entries of the names that need it, without annotations, because it may be stored for a long time. A lease that was
+// never published had no clients, and is returned unchanged.
+func withOutage(v View, lease *model.Service, reported *lostLeases) *model.Service {
 	if lease.NeverPublished {
 		return lease
 	}
@@ -29,8 +54,7 @@ func withOutage(v View, lease *model.Service, reported map[state.EntryName]bool)
 	var lost []model.RegistrationSpec
 	for _, spec := range lease.RegisterWhenStable {
 		name := state.NameOfSpec(lease, spec)
-		if slices.Contains(unserved, name) && !reported[name] && len(reported) < maxLostNames {
-			reported[name] = true
+		if slices.Contains(unserved, name) && reported.needs(lease, name) {
 			spec.Annotations = nil
 			lost = append(lost, spec)
 		}
@@ -41,21 +65,20 @@ func withOutage(v View, lease *model.Service, reported map[state.EntryName]bool)
 	next := lease.Clone()
 	next.LeftOutage = true
 	next.RegisterWhenStable = lost
+	reported.add(next)
 	return next
 }
 
 // endServedOutages clears the mark of each lost lease whose outage is over, so that its record can be deleted. It
-// returns the feed names whose outage continues.
-func endServedOutages(v View, w *Writes) (reported map[state.EntryName]bool) {
-	reported = map[state.EntryName]bool{}
+// returns the leases whose outage continues.
+func endServedOutages(v View, w *Writes) *lostLeases {
+	reported := &lostLeases{byName: map[state.EntryName]int{}}
 	for lease := range state.LostLeases(v) {
 		if !feedname.IsLostLease(v, lease) {
 			endOutage(w, lease, "the outage of its name has ended")
 			continue
 		}
-		for _, name := range feedname.Of(v, lease) {
-			reported[name] = true
-		}
+		reported.add(lease)
 	}
 	return reported
 }
@@ -115,6 +138,17 @@ func findLostLease(ctx context.Context, v View, given model.ServiceID) (*model.S
 		return nil, err
 	}
 	return found, nil
+}
+
+// selectLostLeases returns the lost leases that have the labels of a selector, and whose outage the caller may dismiss.
+func selectLostLeases(ctx context.Context, v View, selector model.Map) (leases []*model.Service) {
+	v.Scope = registrationScope(ctx)
+	for service := range state.ServicesWithLabels(v, selector, "") {
+		if service.LeftOutage && requireRightToDismiss(ctx, service) == nil {
+			leases = append(leases, service)
+		}
+	}
+	return leases
 }
 
 // dismissOutage ends the outage that a lost lease stands for.

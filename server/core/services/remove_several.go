@@ -74,7 +74,7 @@ func planRemoval(ctx context.Context, v View, input model.RemoveServicesInput) (
 		return nil, err
 	}
 	if input.Selector != nil {
-		services = selectToChange(ctx, v, input.Selector)
+		services = append(selectToChange(ctx, v, input.Selector), selectLostLeases(ctx, v, input.Selector)...)
 	}
 	var leaving []*model.Service
 	risks := []model.Warning{}

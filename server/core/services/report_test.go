@@ -211,8 +211,8 @@ func TestReport_ANewOutputOfACheckCommitsNothing(t *testing.T) {
 	}
 }
 
-// A crash takes three reports: the process has died, it runs again, and its check passes. A watcher of health gets only
-// two events, one in each direction.
+// A crash takes three reports: the process has died, it runs again, and its check passes. A watcher of health gets one
+// event for each, and the service is unhealthy until the last.
 func TestReport_ACrashChangesTheHealthOnceInEachDirection(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -247,5 +247,5 @@ func TestReport_ACrashChangesTheHealthOnceInEachDirection(t *testing.T) {
 		}
 		healths = append(healths, event.Service.Health)
 	}
-	fixture.Equal(t, "health in the events", []model.ServiceHealth{model.HealthBad, model.HealthOK}, healths)
+	fixture.Equal(t, "health in the events", []model.ServiceHealth{model.HealthBad, model.HealthBad, model.HealthOK}, healths)
 }

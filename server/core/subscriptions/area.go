@@ -23,7 +23,7 @@ type Area struct {
 type Judge interface {
 	// QuickExplainerOf returns an explainer of a view, with the symptoms of the last poll.
 	QuickExplainerOf(ctx context.Context, v View) explain.Explainer
-	// WatchedSeverity judges an object of the present state for a watcher of all health.
+	// WatchedSeverity judges an owner, a project, a domain or a condition of the present state.
 	WatchedSeverity(explainer explain.Explainer, object *model.Change) model.Severity
 }
 
@@ -56,7 +56,7 @@ func (r *Area) WatchNodes(
 
 // WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
 // cluster. With a filter by instance, it includes the changes of the instance's node. Derived events keep the last
-// severity of each object current, as when its node falls silent.
+// severity and reason of each object current, as when its node falls silent.
 func (r *Area) WatchHealth(
 	ctx context.Context, filter *model.HealthFilter, request watch.Request,
 ) (<-chan *model.Event, error) {
@@ -73,13 +73,14 @@ func (r *Area) WatchHealth(
 		Labels:     watcher.selector.forDispatcher(watcher.instance),
 		Interrupts: r.interruptionsOf(scope),
 		CheckStart: watcher.checkObjects,
+		Describe:   deriver.rateChange,
 		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
 			watcher.node.advanceTo(change)
 			return watcher.match(change)
 		}),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			watcher.node.refresh()
-			return watcher.withSeverities(r.judge.QuickExplainerOf(ctx, v), watcher.snapshot(v))
+			return r.withRatings(r.judge.QuickExplainerOf(ctx, v), watcher.snapshot(v))
 		}),
 		Stale: func() bool {
 			current, err := r.newHealthWatch(scope, filter)

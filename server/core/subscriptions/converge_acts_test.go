@@ -100,9 +100,15 @@ func (a *randomActs) byName(t *testing.T) map[string]func() error {
 		},
 
 		"apply":        a.applyShop,
-		"deploy":       func() error { return fixture.ErrOf(a.Apps.DeployApp(ctx, fixture.WebApp(a.random.IntN(3)))) },
+		"deploy":       a.deployWebApp,
 		"test restore": func() error { return errOf(a.TestRestores.VerifyVolumeBackup(ctx, "rows")) },
 	}
+}
+
+func (a *randomActs) deployWebApp() error {
+	input := fixture.WebApp(a.random.IntN(3))
+	input.Labels = a.pickLabels("").Set
+	return fixture.ErrOf(a.Apps.DeployApp(fixture.Ctx, input))
 }
 
 func (a *randomActs) pickNode() string { return pick(a.random, "n1", "n1", "n2", "n3") }

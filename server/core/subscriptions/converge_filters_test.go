@@ -139,8 +139,5 @@ func (f filterType) sampleFilters(random *rand.Rand) []string {
 				first, pick(random, f.samples[first]...), second, pick(random, f.samples[second]...)))
 		}
 	}
-	// Labels select only services, so a filter of health refuses them beside other kinds.
-	return slices.DeleteFunc(filters, func(filter string) bool {
-		return strings.Contains(filter, `"labels"`) && strings.Contains(filter, `"NODE"`)
-	})
+	return filters
 }

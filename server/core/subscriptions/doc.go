@@ -32,8 +32,8 @@
 //   - An event with left tells the subscriber to drop the object, which was deleted or no longer matches.
 //   - A derived event is not in the change log. It has the cursor of its cause, the change from which it follows.
 //   - The recorded facts of a change are its object, its previous status, and the previous values in [model.Facets].
-//   - The severity of a record judges that record alone. The present severity also counts other objects, such as the
-//     node. See healthWatch.presentSeverity.
+//   - A rating is a severity with its reason. That of a record judges the record alone. The present rating also counts
+//     other objects, such as the node, and is what queries return. See [explain.Rating].
 //   - A node is silent while it is UNHEALTHY.
 //   - A lost node was pruned, and is not forgotten. It stays listed unless a namesake hides it; see lost_node.go.
 //   - A lost lease is a removed service that stays listed as CRITICAL while nothing serves its name in the feed.

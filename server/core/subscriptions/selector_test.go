@@ -30,8 +30,8 @@ func TestWatch_FollowsTheLabelsOfAService(t *testing.T) {
 		fixture.Equal(t, "events of health", want, ofHealth.newEvents(t))
 		fixture.Equal(t, "events of another selector", nil, ofBlog.newEvents(t))
 
-		ofNodes := &model.HealthFilter{Labels: shop, Kinds: []model.ChangeKind{model.KindNode}}
-		_, err := cluster.Subscriptions.WatchHealth(fixture.Ctx, ofNodes, watch.Request{})
+		ofDomains := &model.HealthFilter{Labels: shop, Kinds: []model.ChangeKind{model.KindHost}}
+		_, err := cluster.Subscriptions.WatchHealth(fixture.Ctx, ofDomains, watch.Request{})
 		fixture.WantField(t, err, "labels")
 	})
 }

@@ -117,6 +117,7 @@ type subscriber struct {
 	listings int // how often it has had to list again
 	cursor   *model.Cursor
 	objects  map[string]string // a description of each object, by id
+	reasons  map[string]string // in the last event of each node, instance and service
 	problems map[string]*state.Problem
 	history  map[string][]string // the events of each object, for the message of a failure
 }
@@ -129,6 +130,7 @@ func newSubscriber(s subscription, scan *watch.Scan) (*subscriber, error) {
 		scan:         scan,
 		follower:     follower,
 		objects:      map[string]string{},
+		reasons:      map[string]string{},
 		problems:     map[string]*state.Problem{},
 		history:      map[string][]string{},
 	}, err
@@ -245,11 +247,14 @@ func (s *subscriber) apply(event *model.Event) {
 	}
 	id, description := event.ObjectID, s.describe(event)
 	s.objects[id] = description
+	if event.Node != nil || event.Instance != nil || event.Service != nil {
+		s.reasons[id] = event.Reason
+	}
 	if event.Left {
 		delete(s.objects, id)
 	}
 	flags := fixture.When(event.Derived(), " derived") + fixture.When(event.Left, " left")
-	s.history[id] = append(s.history[id], fmt.Sprint(event.Revision, " ", description, flags))
+	s.history[id] = append(s.history[id], fmt.Sprint(event.Revision, " ", description, flags, ": ", event.Reason))
 }
 
 func (s *subscriber) describe(event *model.Event) string {

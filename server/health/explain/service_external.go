@@ -80,9 +80,7 @@ func (s *surveyor) external(service *model.Service) {
 	if n := s.View.NodeByUID(service.External.NodeUID); n != nil && n.Live() {
 		summary.NodeID, summary.NodeUID = n.ID, n.UID
 	}
-	if summary.Severity != model.SeverityOK {
-		summary.Reason = cmp.Or(s.ServiceReason(service, summary.Severity), s.serviceReason(service))
-	}
+	summary.Reason = s.rateService(service, summary.Verdict).Reason
 	s.Summaries = append(s.Summaries, summary)
 }
 

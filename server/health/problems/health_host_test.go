@@ -1,6 +1,7 @@
 package problems_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 		_, _, err = cluster.Versions.Apply(fixture.Ctx, blog)
 		fixture.NoError(t, err)
 
-		// Each subscriber replays the changes since the start, and gets one event about the domain.
+		// Each subscriber replays the changes since the start, and hears of the domain. A derived event may repeat that.
 		for _, test := range []struct {
 			project  string
 			wantLeft bool
@@ -44,7 +45,7 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 					left = append(left, event.Left)
 				}
 			}
-			fixture.Equal(t, "the field left in each event for "+test.project, []bool{test.wantLeft}, left)
+			fixture.Equal(t, "the field left in each event for "+test.project, []bool{test.wantLeft}, slices.Compact(left))
 		}
 	})
 }

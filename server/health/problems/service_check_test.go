@@ -216,7 +216,7 @@ func TestCheck_OfARegisteredServiceIsExplainedByItsReports(t *testing.T) {
 				test.report(t, server, service, model.CheckResult{Status: model.CheckOK})
 				sleepWithHeartbeats(t, server, time.Second)
 				events := subscription.newEvents()
-				fixture.Equal(t, "the reason of the first event", "registered", events[0].Reason)
+				fixture.Equal(t, "the reason of the first event", "it waits for the first result of its checks", events[0].Reason)
 				fixture.Equal(t, "the reason of the second event", "all of its checks are OK", events[1].Reason)
 				fixture.Equal(t, "why", "all of its checks are OK", whyTextOfService(server, service))
 

@@ -22,8 +22,8 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		filterByName := model.HealthFilter{ServiceID: new(model.ServiceID("api"))}
 		byName := subscribeToSeverities(t, server.Server, filterByName)
 		byID := subscribeToSeverities(t, server.Server, model.HealthFilter{ServiceID: &first.ID})
-		// The node has not reported the service yet, so the service and its instance are BUSY.
-		wantSeverities(t, byName, severities{"n1": "OK", "i-1": "BUSY", "svc-1": "BUSY"})
+		// The node has not reported the service yet, so the service is BUSY.
+		wantSeverities(t, byName, severities{"n1": "OK", "i-1": "OK", "svc-1": "BUSY"})
 		beforeTheRemoval := server.Insight.ServerInfo().Cursor
 
 		// The service is removed, and the node confirms that. The name now selects nothing, while the id still
@@ -46,11 +46,12 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		second := registerServiceOnInstance(t, server, "api") // svc-2
 		reportServiceHealth(t, server, second, model.HealthBad)
 
-		wantSeverities(t, byName, severities{"n1": "OK", "i-2": "WARNING", "svc-2": "CRITICAL"})
+		wantSeverities(t, byName, severities{"n1": "OK", "i-2": "OK", "svc-2": "CRITICAL"})
 		fixture.Equal(t, "new events of services for the id", nil,
 			statusEventsOfKind(server.Server, byID.newEvents(), model.KindService))
-		// The first event is the removal of svc-1. The others are those of svc-2.
+		// The first two events are the removal of svc-1. The others are those of svc-2.
 		fixture.Equal(t, "the events of services for the resumed subscription", []statusEvent{
+			{Name: "api", Status: "REMOVING", Severity: model.SeverityBusy},
 			{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle},
 			{Name: "api", Status: "DEPLOYING", Severity: model.SeverityBusy},
 			{Name: "api", Status: "RUNNING", Severity: model.SeverityCritical},

@@ -26,6 +26,8 @@ type record struct {
 	Covers   []string          `json:"covers,omitempty"` // the keys of the problems that follow from it
 	Flapping bool              `json:"flapping,omitempty"`
 	Closed   bool              `json:"closed,omitempty"`
+	// Labels are those of the subject at the last message, which the all-clear repeats even if the subject is gone.
+	Labels model.Map `json:"labels,omitempty"`
 	// Recovered reports that a service had no problem when it was last seen. It is stored because a removed service
 	// has no health, and its all-clear may be sent after a restart of the server.
 	Recovered bool `json:"recovered,omitempty"`

@@ -24,12 +24,28 @@ func newMessage(v View, kind, key string, o *record, now time.Time) notify.Messa
 		Type:     kind,
 		Cluster:  state.ShortID(v.Meta().ClusterUID),
 		Subject:  explain.SubjectOf(key),
+		Labels:   o.Labels,
 		Code:     o.Code,
 		Severity: o.Severity,
 		Summary:  o.Summary,
 		Since:    state.Stamp(o.Since),
 		At:       now,
 	}
+}
+
+// labelsOfSubject returns the labels of the node, instance, service or app in the key of a problem, or nil.
+func labelsOfSubject(v View, key string) (labels model.Map) {
+	switch kind, name, _ := strings.Cut(explain.SubjectOf(key), "/"); kind {
+	case "node":
+		labels = base.ValueOrZero(v.ListedNode(name)).Labels
+	case "app":
+		labels = base.ValueOrZero(v.OwnerAt(name)).Labels
+	case "instance":
+		labels, _ = state.LabelsOf(v, model.KindInstance, name)
+	case "service":
+		labels, _ = state.LabelsOf(v, model.KindService, name)
+	}
+	return labels
 }
 
 // summaryOf prefers the sentence of why, unless that is the same for several problems of the subject.

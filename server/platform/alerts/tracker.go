@@ -225,6 +225,7 @@ func (r *round) reportProblem(key string, e *episode) {
 	why := r.Problems[key].Explain()
 	o.Severity = r.severityOf(key)
 	o.Code = r.Problems[key].Code
+	o.Labels = labelsOfSubject(r.view, key)
 	o.Summary = model.Printable(cutOutput(summaryOf(r.Problems[key], why), why.Outputs), model.MaxReasonBytes)
 	for _, t := range due {
 		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}

@@ -73,7 +73,7 @@ func WatchCommand(cli *kit.CLI) *cobra.Command {
 	f.StringVar(&flags.node, "node", "", "only this `NODE` and everything on it, by id or uid")
 	f.StringVar(&flags.instance, "instance", "", "only this `INSTANCE`, its services and its node")
 	f.StringVar(&flags.service, "service", "", "only this `SERVICE`, or all of that name, with their instances and nodes")
-	f.StringToStringVar(&flags.labels, "label", nil, "only services with the label `KEY=VALUE`; may be repeated")
+	f.StringToStringVar(&flags.labels, "label", nil, "only objects with the label `KEY=VALUE`; may be repeated")
 	return c
 }
 

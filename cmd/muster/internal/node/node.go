@@ -96,7 +96,7 @@ func nodeStatus(n *client.Node) string {
 		return string(n.Status) + " (drained)"
 	case n.Drain != nil:
 		return string(n.Status) + " (draining)"
-	case !n.Schedulable:
+	case !n.Schedulable && n.Status != model.Pruned && n.Status != model.Removed:
 		return string(n.Status) + " (cordoned)"
 	case n.Status == model.Healthy && slices.ContainsFunc(n.Conditions, degradesNode):
 		return string(n.Status) + " (degraded)"

@@ -56,7 +56,7 @@ func (t *Table) ShowSeverity(severity model.Severity, columns ...int) {
 
 // Trouble returns a severity with its reason, or "" if there is no problem.
 func Trouble(severity model.Severity, reason string) string {
-	if reason == "" {
+	if reason == "" || !severity.IsProblem() {
 		return ""
 	}
 	return string(severity) + ": " + reason

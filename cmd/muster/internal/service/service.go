@@ -219,7 +219,12 @@ func Listener(cli *kit.CLI, s *client.Service, given string) (host, audience str
 }
 
 // ReasonOf returns the observed problem, or else the status reason.
-func ReasonOf(s *client.Service) string { return cmp.Or(s.Reason, s.StatusReason) }
+func ReasonOf(s *client.Service) string {
+	if s.Severity.IsProblem() {
+		return cmp.Or(s.Reason, s.StatusReason)
+	}
+	return s.StatusReason
+}
 
 // serviceState returns the status and, for a running service, its health.
 func serviceState(s *client.Service) string {

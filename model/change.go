@@ -111,7 +111,7 @@ type Facets struct {
 	ServiceLabels *Map `json:"serviceLabels,omitempty"`
 	// Owners are those of an entry of the discovery feed; nil if the change has left them as they were.
 	Owners []string `json:"owners,omitempty"`
-	// Instance describes the instance of a service that is removed or deleted, because the change outlasts both.
+	// Instance describes the instance of a service that is relabeled, removed or deleted, and may outlast it.
 	Instance *InstanceFacets `json:"instance,omitempty"`
 	// MovedInstance and MovedService are the whole record from before a change that takes an instance or an external
 	// service away from its node. A key that is limited to that node gets this record instead of the new one.

@@ -158,7 +158,8 @@ func judgeSelectedGroups(judge explain.Explainer, filter *model.ServiceGroupFilt
 		return judge.Groups(filter.MatchesKey)
 	}
 	groups := map[model.GroupKey]*explain.Group{}
-	for key := range state.Where(slices.Values(explain.LabeledGroupsAfter(judge.View, filter.Labels, "")), filter.MatchesKey) {
+	labeled := explain.LabeledGroupsAfter(judge.View, filter.Labels, "")
+	for key := range state.Where(slices.Values(labeled), filter.MatchesKey) {
 		if group := judge.Group(key); !group.Removed {
 			groups[key] = group
 		}

@@ -247,5 +247,6 @@ func TestReport_ACrashChangesTheHealthOnceInEachDirection(t *testing.T) {
 		}
 		healths = append(healths, event.Service.Health)
 	}
-	fixture.Equal(t, "health in the events", []model.ServiceHealth{model.HealthBad, model.HealthBad, model.HealthOK}, healths)
+	fixture.Equal(t, "health in the events",
+		[]model.ServiceHealth{model.HealthBad, model.HealthBad, model.HealthOK}, healths)
 }

@@ -119,7 +119,8 @@ func TestRating_ANewReasonIsAnEvent(t *testing.T) {
 			input := model.SetMaintenanceInput{ServiceID: db.ID, Reason: reason}
 			fixture.NoError(t, fixture.ErrOf(c.SetMaintenance(fixture.Ctx, input)))
 			fixture.Equal(t, "events of a maintenance", []string{"svc-1 IDLE: in maintenance: " + reason}, board.newRatings(t))
-			fixture.Equal(t, "the query", "in maintenance: "+reason, c.Insight.ServiceReason(fixture.Ctx, c.View().Service(db.ID)))
+			fixture.Equal(t, "the query", "in maintenance: "+reason,
+				c.Insight.ServiceReason(fixture.Ctx, c.View().Service(db.ID)))
 		}
 	})
 }

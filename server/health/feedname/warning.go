@@ -70,7 +70,8 @@ func namesConcernedBy(change *model.Change) (names []state.EntryName) {
 		return nil
 	}
 	before, after := change.Previous.Severity, state.ServiceRecordVerdict(change.Service).Severity
-	hasTurned := before != after || change.Status != change.PreviousStatus || change.Previous.Health != change.Service.Health
+	hasTurned := before != after || change.Status != change.PreviousStatus ||
+		change.Previous.Health != change.Service.Health
 	isNews := hasTurned || change.Previous.FeedNames != nil
 	if !isNews || !before.IsProblem() && !after.IsProblem() {
 		return nil
@@ -117,8 +118,10 @@ func isCoveredByOtherChange(v state.View, change *model.Change) bool {
 	}
 	mayWork := func(owner string) bool {
 		service := v.Service(model.ServiceID(owner))
-		hasFailed := service != nil && service.Health != model.HealthOK && state.ServiceRecordVerdict(service).Severity.IsProblem()
-		return !hasFailed || service.Revision > change.Revision
+		if service == nil || service.Revision > change.Revision {
+			return true
+		}
+		return service.Health == model.HealthOK || !state.ServiceRecordVerdict(service).Severity.IsProblem()
 	}
 	return change.Deleted && len(change.Entry.Owners) > 0 && !slices.ContainsFunc(change.Entry.Owners, mayWork)
 }

@@ -31,7 +31,8 @@ func TestSeverity_AllViewsAgreeOnAStuckInstance(t *testing.T) {
 		reportedStatus = model.Running
 		cluster.RunFor(time.Minute)
 
-		fixture.Equal(t, "the reason after the start", "its process runs", cluster.Insight.InstanceReason(fixture.Ctx, cluster.View().Instance("i-1")))
+		fixture.Equal(t, "the reason after the start", "its process runs",
+			cluster.Insight.InstanceReason(fixture.Ctx, cluster.View().Instance("i-1")))
 		wantAllViewsAgree(t, subscriberOfAll)
 		wantPlainViewsAgree(t, plainSubscriber)
 	})

@@ -34,6 +34,8 @@ type Area struct {
 	waiting     waitingApps // only Run uses it
 	oneOffs     oneOffUses
 	fronts      frontProbes
+
+	areReplicasLabeled bool // see labelReplicas; only Run uses it
 }
 
 // Areas are the other areas that this one calls.

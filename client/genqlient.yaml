@@ -156,8 +156,11 @@ bindings:
   UpdateServiceInput:
     type: github.com/muster-cloud/muster/model.UpdateServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.Marshal
-  Maintenance:
-    type: github.com/muster-cloud/muster/model.Maintenance
+  MaintenanceTarget:
+    type: github.com/muster-cloud/muster/model.MaintenanceTarget
+  EndMaintenanceInput:
+    type: github.com/muster-cloud/muster/model.EndMaintenanceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   SetMaintenanceInput:
     type: github.com/muster-cloud/muster/model.SetMaintenanceInput
     marshaler: github.com/muster-cloud/muster/client/operations.Marshal

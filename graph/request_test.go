@@ -22,7 +22,7 @@ func safeToRepeat() map[string]string {
 			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
 			moveInstance
 			startService stopService updateService removeService removeServices scaleApp stopApp startApp removeApp
-			pauseRollout resumeRollout
+			pauseRollout resumeRollout endMaintenance
 			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			followProject unfollowProject checkProjectTags

@@ -86,12 +86,6 @@ func (r *mutationResolver) UpdateService(
 	return &generated.UpdateServicePayload{Service: service, Revision: revision}, err
 }
 
-func (r *mutationResolver) SetMaintenance(
-	ctx context.Context, input model.SetMaintenanceInput,
-) (*model.SetMaintenancePayload, error) {
-	return r.registry.SetMaintenance(ctx, input)
-}
-
 func (r *mutationResolver) StartService(
 	ctx context.Context, input generated.StartServiceInput,
 ) (*generated.StartServicePayload, error) {
@@ -130,12 +124,6 @@ func (r *queryResolver) PlanServiceRemoval(
 	ctx context.Context, input model.RemoveServicesInput,
 ) (*model.ServicePlan, error) {
 	return r.registry.Services.PlanRemoval(ctx, input)
-}
-
-func (r *queryResolver) PlanMaintenance(
-	ctx context.Context, input model.SetMaintenanceInput,
-) (*model.ServicePlan, error) {
-	return r.registry.Services.PlanMaintenance(ctx, input)
 }
 
 func (r *mutationResolver) ReportCheck(

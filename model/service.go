@@ -82,7 +82,7 @@ type Service struct {
 	Registrant *Registrant `gorm:"column:registrant;serializer:json" json:"registrant,omitempty"`
 	// External is set for a service that runs outside muster. Its InstanceID is empty. It is shared between copies.
 	External *External `gorm:"column:external;serializer:json" json:"external,omitempty"`
-	// Maintenance is nil unless the service is in maintenance. It is shared between copies.
+	// Maintenance is the one that ends last of those that cover the service, or nil. It is shared between copies.
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
 	// LeftOutage reports that it is an expired lease, and that nothing serves a name in RegisterWhenStable since.
 	LeftOutage bool `gorm:"column:left_outage" json:"leftOutage,omitempty"`

@@ -1,22 +1,118 @@
 package model
 
 import (
+	"cmp"
+	"fmt"
+	"strconv"
 	"time"
 )
+
+// KindMaintenance is the kind of a Maintenance in the change log.
+const KindMaintenance ChangeKind = "MAINTENANCE"
+
+// MaintenanceSequence is the name of the sequence of maintenance ids.
+const MaintenanceSequence = "maintenance"
 
 // MaxMaintenance is the longest duration of a maintenance that ends by itself.
 const MaxMaintenance = 365 * 24 * time.Hour
 
-// Maintenance is a time in which a service is out of the discovery feed and raises no alert.
+// MaintenanceID identifies a maintenance, such as mnt-3.
+type MaintenanceID string
+
+// MaintenanceIDOf returns the id with a number.
+func MaintenanceIDOf(n int64) MaintenanceID { return MaintenanceID("mnt-" + strconv.FormatInt(n, 10)) }
+
+// Maintenance keeps the services that it covers out of the discovery feed, and from raising alerts. It doesn't list
+// those services: each service has a copy of the maintenance that ends last, with the Coverage of that service.
 type Maintenance struct {
-	Reason string     `json:"reason"`
-	Since  time.Time  `json:"since"`
-	Until  *time.Time `json:"until"`  // nil: it does not end by itself
-	OfNode bool       `json:"ofNode"` // it was set for all services of a node
-	// ByRegistrar reports that the REGISTRAR key of the service has set it, and not an operator.
+	// ID is empty in a maintenance in the format of 0.12.0, which exists only in its service.
+	ID     MaintenanceID     `json:"id,omitempty"`
+	Target MaintenanceTarget `json:"target,omitzero"`
+	Reason string            `json:"reason"`
+	Since  time.Time         `json:"since"`
+	Until  *time.Time        `json:"until"`  // nil: it does not end by itself
+	OfNode bool              `json:"ofNode"` // its target is a node
+	// ByRegistrar reports that a REGISTRAR key has set it, and not an operator.
 	ByRegistrar bool `json:"byRegistrar,omitempty"`
-	// Selector identifies the selector that has set it. It is empty if no selector has.
-	Selector string `json:"selector,omitempty"`
+	// Edition counts the changes of Reason and Until.
+	Edition int `json:"edition,omitempty"`
+	// SelectorText is the selector in the format of 0.12.0, as MaintenanceTarget.SelectorText returns it.
+	SelectorText string `json:"selector,omitempty"`
+
+	Coverage Coverage `json:"coverage,omitzero"` // only in the copy that a service has
+}
+
+// Coverage says which maintenances cover a service.
+type Coverage struct {
+	By    []MaintenanceRef `json:"by"`    // oldest first
+	Since time.Time        `json:"since"` // from when some maintenance has covered it without a break
+}
+
+// MaintenanceRef names a maintenance that covers a service.
+type MaintenanceRef struct {
+	ID          MaintenanceID `json:"id"`
+	Edition     int           `json:"edition,omitempty"` // so that each change gives the service a new settingsVersion
+	ByRegistrar bool          `json:"byRegistrar,omitempty"`
+}
+
+// CoveredSince returns when the service that has this copy went into maintenance.
+func (m *Maintenance) CoveredSince() time.Time { return cmp.Or(m.Coverage.Since, m.Since) }
+
+// IsOver reports whether the end of a maintenance has come.
+func (m *Maintenance) IsOver(now time.Time) bool { return m.Until != nil && !now.Before(*m.Until) }
+
+// TargetKey is the same for two maintenances if one request addresses both: they have the same target, and either
+// operators have set both, or one REGISTRAR has.
+func (m *Maintenance) TargetKey() string {
+	setter := "operator"
+	if m.ByRegistrar {
+		setter = "registrar " + string(m.Target.Registrar)
+	}
+	switch {
+	case m.Target.ServiceID != nil:
+		return setter + " service " + string(*m.Target.ServiceID)
+	case m.Target.Selector != nil:
+		return setter + " selector " + m.Target.SelectorText()
+	}
+	return setter + " node " + string(m.Target.NodeUID)
+}
+
+// MaintenanceTarget is what a maintenance was set for. It has one of ServiceID, NodeID and Selector.
+type MaintenanceTarget struct {
+	ServiceID *ServiceID `json:"serviceId,omitempty"` // it follows a lease that returns with a new id
+	NodeID    *NodeID    `json:"nodeId,omitempty"`
+	NodeUID   NodeUID    `json:"nodeUid,omitempty"`
+	Selector  Map        `json:"selector,omitzero"`
+	Registrar KeyID      `json:"registrar,omitempty"` // the REGISTRAR key that has set the maintenance
+}
+
+// SelectorText returns the selector as map["key":"value" ...], sorted by key, or "" if there is none.
+func (t MaintenanceTarget) SelectorText() string {
+	if t.Selector == nil {
+		return ""
+	}
+	return fmt.Sprintf("%q", map[string]string(t.Selector))
+}
+
+// MaintenanceEdge is a maintenance with its cursor.
+type MaintenanceEdge struct {
+	Cursor string
+	Node   *Maintenance
+}
+
+// MaintenanceConnection is a page of maintenances. Count returns the number on all pages.
+type MaintenanceConnection struct {
+	Edges    []*MaintenanceEdge
+	PageInfo *PageInfo
+	Count    func() int
+}
+
+// TotalCount returns the number of maintenances on all pages.
+func (c *MaintenanceConnection) TotalCount() int { return c.Count() }
+
+// Nodes returns the objects of the page.
+func (c *MaintenanceConnection) Nodes() []*Maintenance {
+	return nodesOf(c.Edges, func(e *MaintenanceEdge) *Maintenance { return e.Node })
 }
 
 // SetMaintenanceInput begins, changes or ends the maintenance of services. It has exactly one of ServiceID,
@@ -76,7 +172,31 @@ func (in *SetMaintenanceInput) Validate() error {
 
 // SetMaintenancePayload is the result of setMaintenance.
 type SetMaintenancePayload struct {
-	Services []*Service // whose maintenance was set or ended
-	Skipped  []*Service // the replicas on the node
-	Revision int64
+	Services     []*Service     // whose maintenance was set or ended
+	Skipped      []*Service     // the replicas on the node
+	Maintenances []*Maintenance // that were created or changed
+	Remaining    []*Maintenance // that keep services of the target out after an end
+	Revision     int64
+}
+
+// EndMaintenanceInput ends a maintenance.
+type EndMaintenanceInput struct {
+	ID MaintenanceID `json:"id"`
+	// ServiceIDs are the ids or names of the services for which it ends. nil means all that the caller may change.
+	ServiceIDs []ServiceID `json:"serviceIds,omitzero"`
+}
+
+// Validate refuses invalid input.
+func (in *EndMaintenanceInput) Validate() error {
+	if in.ServiceIDs != nil && len(in.ServiceIDs) == 0 {
+		return InvalidField("serviceIds", "it is empty; leave it out to end the maintenance for all of its services")
+	}
+	return first(CheckID("id", string(in.ID)), checkSelection("serviceIds", in.ServiceIDs, nil))
+}
+
+// EndMaintenancePayload is the result of endMaintenance.
+type EndMaintenancePayload struct {
+	Services  []*Service     // for which the maintenance has ended
+	Remaining []*Maintenance // that keep some of those services out
+	Revision  int64
 }

@@ -72,20 +72,22 @@ func queries() map[string]rule {
 		return reading(plain(name+" { pageInfo { hasNextPage } }"), plain(field), unseen)
 	}
 	return map[string]rule{
-		"node":                reading(plain(`node(id: "a1") { id }`), plain(`node(id: "b1") { id }`), null),
-		"nodes":               list(`nodes(first: 100) { edges { node { uid instances { edges { node { id } } } } } }`),
-		"instance":            reading(about(`instance(id: %q) { id }`, "own instance"), about(`instance(id: %q) { id }`, "foreign instance"), null),
-		"instances":           list(`instances(first: 100) { edges { node { id node { uid } } } }`),
-		"instanceTypes":       reading(plain(`instanceTypes { type }`), nil, ""),
-		"clusterHealth":       reading(plain(`clusterHealth { severity }`), nil, ""),
-		"image":               none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`image(name: "none") { name }`)),
-		"imageTag":            none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`imageTag(name: "none") { digest }`)),
-		"storedLayers":        only(admin+operator, plain(`storedLayers(digests: [])`)),
-		"registryLogins":      only(admin+operator, plain(`registryLogins { host }`)),
-		"images":              reading(plain(`images { totalCount }`), nil, ""),
-		"service":             reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
-		"services":            list(`services(first: 100) { edges { node { id } } }`),
-		"planMaintenance":     services(`planMaintenance(input: {serviceIds: [%q]}) { services { id } }`),
+		"node":            reading(plain(`node(id: "a1") { id }`), plain(`node(id: "b1") { id }`), null),
+		"nodes":           list(`nodes(first: 100) { edges { node { uid instances { edges { node { id } } } } } }`),
+		"instance":        reading(about(`instance(id: %q) { id }`, "own instance"), about(`instance(id: %q) { id }`, "foreign instance"), null),
+		"instances":       list(`instances(first: 100) { edges { node { id node { uid } } } }`),
+		"instanceTypes":   reading(plain(`instanceTypes { type }`), nil, ""),
+		"clusterHealth":   reading(plain(`clusterHealth { severity }`), nil, ""),
+		"image":           none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`image(name: "none") { name }`)),
+		"imageTag":        none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`imageTag(name: "none") { digest }`)),
+		"storedLayers":    only(admin+operator, plain(`storedLayers(digests: [])`)),
+		"registryLogins":  only(admin+operator, plain(`registryLogins { host }`)),
+		"images":          reading(plain(`images { totalCount }`), nil, ""),
+		"service":         reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
+		"services":        list(`services(first: 100) { edges { node { id } } }`),
+		"planMaintenance": services(`planMaintenance(input: {serviceIds: [%q]}) { services { id } }`),
+		"maintenances": reading(about(`maintenances(serviceId: %q) { totalCount }`, "own service"),
+			about(`maintenances(serviceId: %q) { totalCount }`, "foreign service"), "NOT_FOUND"),
 		"planServiceRemoval":  services(`planServiceRemoval(input: {ids: [%q]}) { services { id } }`),
 		"serviceGroups":       list(`serviceGroups(first: 100) { edges { node { services { edges { node { id } } } } } }`),
 		"app":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
@@ -207,6 +209,19 @@ func services(format string) rule {
 		each(format, func(w *accessCluster) string { return w.service(w.launch("a1"), "inside") }),
 		each(format, func(w *accessCluster) string { return w.service(w.launch("b1"), "outside") }),
 	)
+}
+
+// maintenances is the rule of an operation on the maintenance of a new service.
+func maintenances(format string) rule {
+	on := func(node, name string) func(*accessCluster) string {
+		return each(format, func(w *accessCluster) string {
+			const set = `mutation { setMaintenance(input: {serviceId: %q}) { revision } }`
+			service := w.service(w.launch(node), name)
+			w.must(admin, fmt.Sprintf(set, service))
+			return w.must(admin, fmt.Sprintf(`{ service(id: %q) { maintenance { id } } }`, service), "service", "maintenance", "id")
+		})
+	}
+	return operating(on("a1", "inside"), on("b1", "outside"))
 }
 
 // updatingServices first gives the own node the feature that an update needs.
@@ -354,6 +369,7 @@ func mutations() map[string]rule {
 		"registerService":   alsoForNodes(within(`registerService(input: {name: "NAME"}) { revision }`)),
 		"startService":      services(`startService(input: {id: %q}) { revision }`),
 		"setMaintenance":    services(`setMaintenance(input: {serviceId: %q}) { revision }`),
+		"endMaintenance":    maintenances(`endMaintenance(input: {id: %q}) { revision }`),
 		"stopService":       services(`stopService(input: {id: %q}) { revision }`),
 		"restartService":    services(`restartService(input: {id: %q}) { revision }`),
 		"updateService":     alsoForNodes(updatingServices()),

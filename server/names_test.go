@@ -44,6 +44,9 @@ var nameless = regexp.MustCompile(
 // refusesScopes matches the paths that take names, but no key with a scope. Their own tests use names.
 var refusesScopes = regexp.MustCompile(`^(reach|(move|recover|backUp|restore|clone)Instance)\.`)
 
+// ofMaintenances matches the paths that need a maintenance, which has no name. Their own tests use names of services.
+var ofMaintenances = regexp.MustCompile(`^(maintenances|endMaintenance)\.`)
+
 // namedCall is an operation with a %q for a name. Its answer contains the id of the named object.
 type namedCall struct{ kind, operation string }
 
@@ -134,7 +137,8 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 		for _, field := range definition.Fields {
 			for _, argument := range field.Arguments {
 				for _, path := range idPaths(schema, field.Name+"."+argument.Name, argument.Type) {
-					if _, ok := calls[path]; !ok && !nameless.MatchString(path) && !refusesScopes.MatchString(path) {
+					hasOwnTests := refusesScopes.MatchString(path) || ofMaintenances.MatchString(path)
+					if _, ok := calls[path]; !ok && !nameless.MatchString(path) && !hasOwnTests {
 						t.Errorf("%s is new: resolve names there, and add it to namedCalls", path)
 					}
 				}

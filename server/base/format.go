@@ -11,6 +11,7 @@ const (
 	FormatUptime           Format = 33
 	FormatExternalChecks   Format = 34 // the kinds and settings that only external services have
 	FormatServiceLabels    Format = 38
+	FormatMaintenances     Format = 40 // as objects, of which several can cover a service
 )
 
 // ServerBelow returns a server that is known to lack a format, or nil. There is one only during an upgrade.

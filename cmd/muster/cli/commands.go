@@ -60,7 +60,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),
 		access.KeyCommand(cli), access.TokenCommand(cli), access.CACommand(cli), access.AuditCommand(cli))
 	group("Commands for instances and discovery",
-		instance.Command(cli), session.SSHCommand(cli), service.Command(cli),
+		instance.Command(cli), session.SSHCommand(cli), service.Command(cli), service.MaintenanceCommand(cli),
 		inspect.WatchCommand(cli), access.PlaygroundCommand(cli),
 		discovery.RegistrationCommand(cli), discovery.RenderCommand(cli), cluster.SimCommand(cli))
 	group("Commands about muster itself", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))

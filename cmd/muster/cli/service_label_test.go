@@ -42,3 +42,25 @@ func TestServiceSelector_NeedsConsentToEmptyAName(t *testing.T) {
 	m.muster(exit.OK, "service remove svc-1 svc-2 --wait", "REMOVED")
 	m.muster(exit.OK, "service list", "not svc-")
 }
+
+// A pipeline ends its own maintenance while an operator's continues. The commands name the operator's, and end it by id.
+func TestMaintenance_IsListedAndEndedByID(t *testing.T) {
+	t.Parallel()
+	m := startMonitor(t)
+	m.muster(exit.OK, "service register db --address 127.0.0.2 --port 5432 --label team=shop --label rack=7")
+	m.muster(exit.OK, "service register db --address 127.0.0.3 --port 5432 --label rack=7")
+	m.muster(exit.OK, "service register db --address 127.0.0.4 --port 5432")
+	m.muster(exit.OK, "service maintenance --label team=shop --for 10m")
+	m.muster(exit.OK, "service maintenance --label rack=7 --reason power")
+	m.muster(exit.OK, "maintenance list", "mnt-1", "labels team=shop", "mnt-2", "db (svc-1), db (svc-2)", "never", "power")
+	m.muster(exit.OK, "maintenance list --service db@127.0.0.3 -o json", `"id": "mnt-2"`, `"rack": "7"`, "not mnt-1")
+
+	m.muster(exit.OK, "service maintenance --label team=shop --end", "the maintenance mnt-2 of labels rack=7 keeps")
+	m.muster(exit.Conflict, "service maintenance svc-1 --end", "muster maintenance end mnt-2")
+	m.muster(exit.OK, "why svc-1", "muster maintenance end mnt-2 svc-1")
+
+	m.muster(exit.OK, "maintenance end mnt-2 svc-1", "svc-1", "not svc-2", "not in maintenance")
+	m.muster(exit.OK, "maintenance end mnt-2", "svc-2", "not svc-1")
+	m.muster(exit.NotFound, "maintenance end mnt-2", "there is no maintenance")
+	m.muster(exit.OK, "maintenance list", "not mnt-")
+}

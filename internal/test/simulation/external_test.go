@@ -169,6 +169,12 @@ func (w *world) useFleet(name string) {
 	w.demandEffect("updateService", fields{"id": name + "@" + second, "setLabels": canary}, nodesResolve(2))
 	w.demandEffect("setMaintenance", fields{"selector": canary}, nodesResolve(1))
 	w.demandEffect("setMaintenance", fields{"selector": canary, "end": true}, nodesResolve(2))
+	w.demandEffect("setMaintenance", fields{"selector": canary}, nodesResolve(1))
+	for service := range w.server().View().ServicesNamed(name) {
+		if service.Maintenance != nil {
+			w.demandEffect("endMaintenance", fields{"id": string(service.Maintenance.ID)}, nodesResolve(2))
+		}
+	}
 	removal := fields{"selector": all, "acknowledge": []string{model.WarnFeedNameEmptied}}
 	w.demandEffect("removeServices", removal, nodesResolve(0))
 }

@@ -23,6 +23,8 @@ type selection struct {
 	ids         []model.ServiceID
 	selector    model.Map
 	acknowledge []string
+	// keepsServices reports that the request also applies to services that the selector matched earlier.
+	keepsServices bool
 }
 
 func (o *operator) aSelection() (chosen selection) {
@@ -40,6 +42,7 @@ func (o *operator) aSelection() (chosen selection) {
 func (o *operator) maintainSeveral(ctx context.Context) {
 	in := pick(o.random, []model.SetMaintenanceInput{{}, {Duration: new(20 * time.Second)}, {End: true}})
 	chosen := o.aSelection()
+	chosen.keepsServices = true
 	in.ServiceIDs, in.Selector, in.Acknowledge = chosen.ids, chosen.selector, chosen.acknowledge
 	o.changeSeveral(ctx, "maintain several", chosen, func(ctx context.Context, l *serverRun) ([]*model.Service, int64, error) {
 		result, err := l.SetMaintenance(ctx, in)
@@ -74,7 +77,8 @@ func (o *operator) changeSeveral(
 	}
 	for _, service := range out.object {
 		o.c.note("%s: %s: %s is %s", o.name, what, service.ID, service.Status)
-		if chosen.selector != nil && (service.Replica != nil || !service.Labels.Matches(chosen.selector)) {
+		isMatched := chosen.keepsServices || service.Labels.Matches(chosen.selector)
+		if chosen.selector != nil && (service.Replica != nil || !isMatched) {
 			o.c.fault("%s: the selector %v has matched %s", what, chosen.selector, encoded(service))
 		}
 		o.c.changeLog.recordAnswer(what, string(service.ID), service.Revision, service)

@@ -169,6 +169,7 @@ func (c *cluster) verifySettledServices(l *serverRun, v registry.View) {
 	for owner := range owners {
 		c.fault("an entry is of %s, which there is not", owner)
 	}
+	c.verifyMaintenances(v)
 }
 
 // verifyService checks that a service got where it was wanted, or ended.

@@ -16,7 +16,9 @@ import (
 
 // changeSomeService sends a random request about a service.
 func (o *operator) changeSomeService(ctx context.Context) {
-	switch o.random.below(24) {
+	switch o.random.below(25) {
+	case 24:
+		o.endMaintenance(ctx)
 	case 18, 19, 20, 21:
 		o.labelService(ctx)
 	case 22:

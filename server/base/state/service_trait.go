@@ -15,7 +15,7 @@ const (
 	uncheckedService = "unchecked"
 	failingLease     = "failing lease"
 	lostLease        = "lost lease"
-	timedMaintenance = "timed maintenance"
+	oldMaintenance   = "old maintenance"
 )
 
 func serviceTraits(s *model.Service) (traits []string) {
@@ -30,7 +30,7 @@ func serviceTraits(s *model.Service) (traits []string) {
 	add(IsSilent(s), silentService)
 	add(IsSilent(s) && IsInDoubt(s), doubtedService)
 	add(IsUnchecked(s), uncheckedService)
-	add(s.Maintenance != nil && s.Maintenance.Until != nil, timedMaintenance)
+	add(s.Maintenance != nil && s.Maintenance.ID == "", oldMaintenance)
 	if s.LeftOutage {
 		traits = append(traits, lostLease)
 	}
@@ -76,11 +76,6 @@ func LostLeases(v View) iter.Seq[*model.Service] {
 // lease, so that they don't turn green during the outage of its name.
 func IsListedService(s *model.Service) bool { return !s.Gone() || s.LeftOutage }
 
-// TimedMaintenances walks the services whose maintenance ends by itself. It ignores the scope.
-func TimedMaintenances(v View) iter.Seq[*model.Service] {
-	return tableService.all(v, byTrait, timedMaintenance)
-}
-
 // IsInDoubt reports whether a service may only seem to fail, because the server is cut off.
 func IsInDoubt(s *model.Service) bool { return s.External != nil && s.External.InDoubt }
 
@@ -91,10 +86,6 @@ func IsCutOff(v View) bool { return tableService.get(v, byTrait, doubtedService)
 func IsInMaintenance(s *model.Service) bool {
 	return s.Maintenance != nil && !s.Gone() && s.Status != model.ServiceRemoving
 }
-
-// HasNodeMaintenance reports whether a service is in maintenance together with the other services of its node. That ends
-// when the service leaves the node, because the end of the node's maintenance would no longer find the service.
-func HasNodeMaintenance(s *model.Service) bool { return s.Maintenance != nil && s.Maintenance.OfNode }
 
 // HasDefaultEntries reports whether a service is external, and nobody has chosen its entries.
 func HasDefaultEntries(s *model.Service) bool { return s.External != nil && s.External.DefaultEntries }

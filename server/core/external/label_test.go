@@ -169,9 +169,8 @@ func TestSelector_EndsOnlyItsOwnMaintenance(t *testing.T) {
 		wantDBEntriesAt(t, server, hostB, hostC)
 
 		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack})
-		ended, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{Selector: shop, End: true})
-		fixture.NoError(t, err)
-		fixture.Equal(t, "the skipped services", []string{hostA, hostB}, addressesOf(ended.Skipped))
+		_, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{Selector: shop, End: true})
+		fixture.WantCode(t, err, model.Conflict)
 		wantDBEntriesAt(t, server, hostC)
 
 		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, End: true})

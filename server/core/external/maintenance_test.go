@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
@@ -52,7 +53,7 @@ func TestMaintenance_WithdrawsAServiceAndHidesItsProblem(t *testing.T) {
 }
 
 // A worker that restarts removes its lease and registers a new one. That must not undo what an operator has decided
-// about this worker. The maintenance of a selector is not carried over, because it may have been ended in between.
+// about this worker. The maintenance of its registrar ends with the old lease.
 func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
 	t.Parallel()
 	labels := model.Map{"team": "shop"}
@@ -63,7 +64,7 @@ func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
 	}{
 		"of the service":   {input: model.SetMaintenanceInput{ServiceID: "db"}, stays: true},
 		"of its registrar": {input: model.SetMaintenanceInput{ServiceID: "db", Duration: new(time.Hour)}, byRegistrar: true},
-		"of a selector":    {input: model.SetMaintenanceInput{Selector: labels}},
+		"of a selector":    {input: model.SetMaintenanceInput{Selector: labels}, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -84,6 +85,7 @@ func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
 				second := registerAs(t, server, registrar, lease)
 
 				fixture.Equal(t, "the new lease is in maintenance", c.stays, second.Maintenance != nil)
+				fixture.Equal(t, "a maintenance is left", c.stays, state.Maintenance(server.View(), "mnt-1") != nil)
 			})
 		})
 	}
@@ -170,8 +172,8 @@ func TestMaintenance_OfANodeCoversItsExternalServicesAndNoReplicas(t *testing.T)
 	})
 }
 
-// The maintenance of a node holds for a service as long as that service names the node, whatever its address is.
-func TestMaintenance_OfANodeEndsForAServiceThatLeavesIt(t *testing.T) {
+// The maintenance of a node still covers a service that has left the node, and its end still finds that service.
+func TestMaintenance_OfANodeCoversAServiceThatLeavesIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
@@ -187,6 +189,9 @@ func TestMaintenance_OfANodeEndsForAServiceThatLeavesIt(t *testing.T) {
 
 		update(t, server, model.UpdateServiceInput{ID: "db", NodeID: new("")}) // no node
 		time.Sleep(time.Second)
+		wantNoDBEntries(t, server)
+
+		setMaintenance(t, server, model.SetMaintenanceInput{NodeID: "n1", End: true})
 		wantDBEntriesAt(t, server, hostB)
 	})
 }
@@ -225,9 +230,26 @@ func TestMaintenance_ARegistrarControlsOnlyItsOwnForADay(t *testing.T) {
 		// An ADMIN's maintenance ends neither on the owner's request, nor by a registration with new settings.
 		setMaintenance(t, server, forADay)
 		_, err = server.SetMaintenance(owner, model.SetMaintenanceInput{ServiceID: "db", End: true})
+		fixture.WantCode(t, err, model.Conflict)
+		_, err = server.Services.EndMaintenance(owner, model.EndMaintenanceInput{ID: "mnt-2"})
 		fixture.WantCode(t, err, model.Forbidden)
+		_, err = server.Services.EndMaintenance(stranger, model.EndMaintenanceInput{ID: "mnt-2"})
+		fixture.WantCode(t, err, model.NotFound)
+		_, err = server.SetMaintenance(owner, forADay)
+		fixture.NoError(t, err)
+		wantMaintenances(t, server, "mnt-2", "mnt-3")
 		registerAs(t, server, owner, replacingDBWithRole("replica"))
 		time.Sleep(time.Second)
+		wantMaintenances(t, server, "mnt-2")
 		wantNoDBEntries(t, server)
+
+		// The ADMIN's end leaves the owner's maintenance alone, which the owner can end by its id.
+		_, err = server.SetMaintenance(owner, forADay)
+		fixture.NoError(t, err)
+		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: "db", End: true})
+		wantMaintenances(t, server, "mnt-4")
+		_, err = server.Services.EndMaintenance(owner, model.EndMaintenanceInput{ID: "mnt-4"})
+		fixture.NoError(t, err)
+		wantDBEntriesAt(t, server, hostA)
 	})
 }

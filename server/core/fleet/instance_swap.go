@@ -58,14 +58,9 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 	next.NodeUID, next.PinnedNode = uid, ""
 	next.Addr = r.network.FreeAddressFor(v, n, "", nil) // without one, its start tries again
 	for _, s := range v.ServicesOf(next.ID) {
-		if len(s.Ports()) == 0 && !state.HasNodeMaintenance(s) {
-			continue
+		if len(s.Ports()) > 0 {
+			w.Service(WithoutAssignedPorts(s), "its instance has another node")
 		}
-		moved := WithoutAssignedPorts(s)
-		if state.HasNodeMaintenance(s) {
-			moved.Maintenance = nil
-		}
-		w.Service(moved, "its instance has another node")
 	}
 	w.Assign(next, "it has moved with its root volume to "+string(n.ID))
 	r.network.KeepLeftAddress(v, w, before)

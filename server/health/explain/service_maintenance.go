@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/feedname"
 )
 
 // maintenanceNotices returns the notice of a service in maintenance, or nothing. i is nil for an external service.
@@ -20,6 +21,9 @@ func (e Explainer) maintenanceNotices(s *model.Service, i *model.Instance) []*Fi
 	f.Explain = func() *model.Why {
 		w := e.begin(model.KindService, string(s.ID), s.Name, state.ServiceRecordVerdict(s))
 		w.Summary = fmt.Sprintf("service %s is out of the discovery feed, and raises no alert", label(s.ID, s.Name))
+		if name := e.nameKeptEmpty(s); name != "" {
+			w.Summary = fmt.Sprintf("nothing serves %s, because service %s is in maintenance", name, label(s.ID, s.Name))
+		}
 		w.explainMaintenance(s)
 		w.explainManualEntries(s)
 		return w.Why
@@ -27,16 +31,49 @@ func (e Explainer) maintenanceNotices(s *model.Service, i *model.Instance) []*Fi
 	return []*Finding{f}
 }
 
+// nameKeptEmpty returns a name of the feed that has no entry only because a service is in maintenance, or "".
+func (e Explainer) nameKeptEmpty(s *model.Service) state.EntryName {
+	if s.Status != model.ServiceRunning || s.Health != model.HealthOK {
+		return ""
+	}
+	unserved := feedname.Unserved(e.View, s)
+	if len(unserved) == 0 {
+		return ""
+	}
+	return unserved[0]
+}
+
 func (w answer) explainMaintenance(s *model.Service) {
 	if !state.IsInMaintenance(s) {
 		return
 	}
 	w.Well = true
-	w.because("it is %s", phrase.Maintenance(s.Maintenance))
-	w.advise(model.Remedy{
-		Title:    "End the maintenance",
-		Text:     "when the work is done, end the maintenance: %s",
-		Command:  fmt.Sprintf("muster service maintenance %s --end", s.ID),
-		Mutation: Mutation("setMaintenance", "serviceId", s.ID, "end", true),
-	})
+	for _, m := range state.MaintenancesOf(w.View, s) {
+		w.because("it is %s (%s)", phrase.Maintenance(m), phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar))
+		w.advise(endOfMaintenance(m, s))
+	}
+}
+
+// endOfMaintenance returns the advice to end a maintenance for one service, and for no other that it covers.
+func endOfMaintenance(m *model.Maintenance, s *model.Service) model.Remedy {
+	if m.ID == "" { // not all servers are upgraded yet
+		return model.Remedy{
+			Title: "End the maintenance",
+			Text:  "when the work is done, repeat the command that has set the maintenance, with --end",
+		}
+	}
+	if m.Target.ServiceID != nil {
+		return model.Remedy{
+			Title:    "End the maintenance",
+			Text:     "when the work is done, end the maintenance: %s",
+			Command:  "muster maintenance end " + string(m.ID),
+			Mutation: Mutation("endMaintenance", "id", m.ID),
+		}
+	}
+	return model.Remedy{
+		Title:    fmt.Sprintf("End %s for this service", m.ID),
+		Text:     "when the work is done, end the maintenance for this service: %s",
+		Command:  fmt.Sprintf("muster maintenance end %s %s", m.ID, s.ID),
+		Mutation: Mutation("endMaintenance", "id", m.ID, "serviceIds", []model.ServiceID{s.ID}),
+	}
 }

@@ -45,7 +45,7 @@ func leftServiceAt(service *model.Service) (left, turned time.Time) {
 	case service.RemovedAt != nil:
 		return *service.RemovedAt, turned
 	case state.IsInMaintenance(service):
-		return service.Maintenance.Since, turned
+		return service.Maintenance.CoveredSince(), turned
 	}
 	for _, result := range service.CheckResults {
 		if result.Status != model.CheckCritical || result.Since == nil {

@@ -157,7 +157,7 @@ func (u Use) works(service *model.Service) bool {
 func unhealthySince(service *model.Service) time.Time {
 	var times []time.Time
 	if service.Maintenance != nil {
-		times = append(times, service.Maintenance.Since)
+		times = append(times, service.Maintenance.CoveredSince())
 	}
 	for _, result := range service.CheckResults {
 		if result.Status != model.CheckOK && result.Since != nil {

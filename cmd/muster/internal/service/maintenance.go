@@ -11,6 +11,8 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/output"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -19,6 +21,10 @@ const maintenanceEffects = `
 A service in maintenance disappears from the discovery feed, and therefore from DNS,
 from rendered files and from the targets of Prometheus. Its checks continue, but a
 failure raises no alert and does not count towards --remove-after.
+
+Each service, node and selector has its own maintenance, and a service stays out while
+any of them covers it. Repeat the command to change the reason or the end, and to add
+the services that match by now. muster maintenance list shows all maintenances.
 
 Some traffic still reaches the service:
   - The domains and forwarded ports of its instance keep serving.
@@ -51,11 +57,9 @@ func serviceMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 // NodeMaintenanceCommand returns `muster node maintenance`.
 func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "maintenance NODE",
-		Short: "Take the services of a node out of the discovery feed",
-		Long: "Put the current services of a node into maintenance, without stopping them. --end ends\n" +
-			"only the maintenance that this command has begun, not that of a single service." +
-			maintenanceEffects,
+		Use:     "maintenance NODE",
+		Short:   "Take the services of a node out of the discovery feed",
+		Long:    "Put the current services of a node into maintenance, without stopping them." + maintenanceEffects,
 		Example: "  muster node maintenance web-1 --reason 'new kernel' --for 30m\n  muster node maintenance web-1 --end",
 		Args:    kit.ExactArgs(1, "the name of a node"),
 	}
@@ -81,7 +85,7 @@ func withMaintenance(
 	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that tells others the reason for the maintenance")
 	c.Flags().DurationVar(&duration, "for", 0,
 		"time after which the maintenance ends by itself; if unset, it lasts until --end")
-	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance")
+	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance of this service, node or selector, and no other")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		setTarget(&input, args)
 		if c.Flags().Changed("for") {
@@ -102,6 +106,9 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 		if err != nil {
 			return err
 		}
+		if input.End {
+			which.labels = nil // an empty plan doesn't mean that nothing has the labels
+		}
 		return which.printPlan(cli, plan)
 	}
 	guard := useGuard{cli: cli, api: api}
@@ -112,9 +119,14 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 	if err != nil {
 		return err
 	}
-	which.noteIfEmpty(cli, slices.Concat(result.Services, result.Skipped))
-	noteSkipped(cli, result.Skipped, input.NodeID)
-	if !input.End {
+	if input.End {
+		if len(result.Services) == 0 {
+			cli.Notify("no service that this key may change was in this maintenance")
+		}
+		noteRemaining(cli, result.Remaining)
+	} else {
+		which.noteIfEmpty(cli, result.Services)
+		noteSkipped(cli, result.Skipped, input.NodeID)
 		noteWhatStillServes(cli, result)
 		for _, service := range result.Services {
 			printEntryWarnings(ctx, cli, api, &service)
@@ -138,11 +150,26 @@ func noteSkipped(cli *kit.CLI, skipped []client.Service, node string) {
 	for _, s := range skipped {
 		names = append(names, s.Name)
 	}
-	switch list := strings.Join(names, ", "); {
-	case list == "":
-	case node == "":
-		cli.Notify("these services keep a maintenance that this selector has not set: %s", list)
-	default:
-		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", list, node)
+	if len(names) > 0 {
+		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", strings.Join(names, ", "), node)
 	}
+}
+
+// noteRemaining names the maintenances that keep services out of the feed after another one has ended.
+func noteRemaining(cli *kit.CLI, remaining []client.MaintenanceSummary) {
+	const mostNamed = 5
+	for _, m := range remaining[:min(len(remaining), mostNamed)] {
+		name := phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar)
+		cli.Notify("%s keeps its services out of the feed%s", output.OneLine(name), inBrackets(m.Reason))
+	}
+	if more := len(remaining) - mostNamed; more > 0 {
+		cli.Notify("muster maintenance list shows %s", phrase.Counted(more, "further maintenance"))
+	}
+}
+
+func inBrackets(reason string) string {
+	if reason == "" {
+		return ""
+	}
+	return " (" + output.OneLine(reason) + ")"
 }

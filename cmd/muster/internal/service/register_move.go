@@ -86,7 +86,7 @@ func applyItem(
 	}
 	cli.Notify("moved %s (%s) to %s", identityOfService(old), old.ID, naming.Endpoint(moved.Address, moved.Port))
 	if moved.Maintenance != nil {
-		cli.Notify("%s stays in maintenance: end that with muster service maintenance %[1]s --end", moved.ID)
+		cli.Notify("%s stays in maintenance: see muster maintenance list --service %[1]s", moved.ID)
 	}
 	return moved, nil
 }

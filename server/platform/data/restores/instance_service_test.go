@@ -36,14 +36,17 @@ func TestRoot_RemovedServicesAndAssignedPortsBlockNoStart(t *testing.T) {
 	})
 }
 
-func TestRoot_AMoveEndsOnlyTheMaintenanceOfTheNode(t *testing.T) {
+func TestRoot_TheMaintenanceOfANodeOutlastsAMove(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		f.must(f.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: "dev", Name: "web", Port: 80}))
 		f.publish("dev", "db", 81, 0)
 		fixture.NoError(t, fixture.ErrOf(f.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "db"})))
 		fixture.NoError(t, fixture.ErrOf(f.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{NodeID: "n1"})))
-		fixture.Equal(t, "web is in maintenance before the move", true, f.Service("svc-1").Maintenance != nil)
 		f.move("n2")
+		fixture.Equal(t, "web is in maintenance after the move", true, f.Service("svc-1").Maintenance != nil)
+
+		fixture.NoError(t, fixture.ErrOf(f.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{NodeID: "n1", End: true})))
+
 		fixture.Equal(t, "web is in maintenance", false, f.Service("svc-1").Maintenance != nil)
 		fixture.Equal(t, "db is in maintenance", true, f.Service("svc-2").Maintenance != nil)
 	})

@@ -1,0 +1,166 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+	"strconv"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// maintenances are stored by id. A maintenance doesn't list its services, which may be thousands: each service names its
+// maintenances, and the index byMaintenance finds the services of one.
+const maintenances = Kind[model.Maintenance](model.KindMaintenance)
+
+const byMaintenance = "maintenance"
+
+func sortable(n int64) string { return fmt.Sprintf("%019d", n) }
+
+// maintenanceKeys returns the maintenances that a service keeps in existence. A removed lease keeps those of operators,
+// because they will cover the lease again if it returns.
+func maintenanceKeys(s *model.Service) (ids []string) {
+	if s.Maintenance == nil {
+		return nil
+	}
+	for _, ref := range s.Maintenance.Coverage.By {
+		mayReturn := s.RemoveAfter > 0 && !ref.ByRegistrar
+		if !s.Gone() || mayReturn {
+			ids = append(ids, string(ref.ID))
+		}
+	}
+	return ids
+}
+
+// deleteUnusedMaintenances deletes the maintenances whose last service has just left them.
+func (b *Batch) deleteUnusedMaintenances(c change[model.Service]) {
+	if c.before == nil {
+		return
+	}
+	for _, id := range maintenanceKeys(c.before) {
+		if tableService.get(b.View, byMaintenance, id) != nil {
+			continue
+		}
+		if row := maintenances.Row(b.View, id); row != nil {
+			b.View.tables.extension.objects(row.Kind).remove(row, "it covers no service any more").apply(b, c.actor)
+		}
+	}
+}
+
+// PutMaintenance writes a maintenance. The same mutation has to write the services that it covers.
+func PutMaintenance(w *Writes, m *model.Maintenance, reason string) error {
+	w.add(stepFunc(func(b *Batch) { b.sequence(model.MaintenanceSequence, SequenceNumber(string(m.ID))) }))
+	return maintenances.Put(w, string(m.ID), m, nil, reason)
+}
+
+// Maintenance returns a maintenance, or nil. It ignores the scope.
+func Maintenance(v View, id model.MaintenanceID) *model.Maintenance {
+	v.Scope = Everything
+	return maintenances.Get(v, string(id))
+}
+
+// MaintenancesAfter walks the maintenances whose numbers are above that of an id, which may be empty. It ignores the
+// scope.
+func MaintenancesAfter(v View, id model.MaintenanceID) iter.Seq[*model.Maintenance] {
+	return taggedMaintenances(v, numbered, numbered.Is(sortable(SequenceNumber(string(id))+1)))
+}
+
+// MaintenancesOfTarget walks the maintenances with a TargetKey. It ignores the scope.
+func MaintenancesOfTarget(v View, key string) iter.Seq[*model.Maintenance] {
+	tag := ofTarget.Is(key + "\x00")
+	return taggedMaintenances(v, tag, tag)
+}
+
+// TimedMaintenances walks the maintenances that end by themselves, in the order of their ends. It ignores the scope.
+func TimedMaintenances(v View) iter.Seq[*model.Maintenance] {
+	return taggedMaintenances(v, endingAt, endingAt)
+}
+
+// taggedMaintenances walks the maintenances with a tag that has a prefix, from the tag first on.
+func taggedMaintenances(v View, prefix, first Tag) iter.Seq[*model.Maintenance] {
+	const kind = string(maintenances) + ":"
+	return func(yield func(*model.Maintenance) bool) {
+		for row := range tableObject.ascend(v, tableObject.index(v, byTag), kind+string(first), kind+string(prefix)) {
+			if !yield(maintenances.decode(row)) {
+				return
+			}
+		}
+	}
+}
+
+// CoveredServices walks the services of the scope that a maintenance covers, in order of their number, with the removed
+// leases that can return. It begins after an id, or with the first service if that is empty.
+func CoveredServices(v View, id model.MaintenanceID, after model.ServiceID) iter.Seq[*model.Service] {
+	index := tableService.index(v, byMaintenance)
+	prefix := index.encode(string(id))
+	first := prefix
+	if after != "" {
+		first += string(sequenced(after)) + "\x00"
+	}
+	return Where(tableService.ascend(v, index, first, prefix), v.SeesService)
+}
+
+// MaintenancesOf returns the maintenances that cover a service, oldest first. It ignores the scope. The caller may
+// change the slice, but not the maintenances.
+func MaintenancesOf(v View, s *model.Service) (all []*model.Maintenance) {
+	if s.Maintenance != nil && s.Maintenance.ID == "" {
+		return oldMaintenanceOf(v, s)
+	}
+	for _, id := range maintenanceKeys(s) {
+		if m := Maintenance(v, model.MaintenanceID(id)); m != nil { // s may be older than the view
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// ServicesWithOldMaintenance walks the services that are not removed, and whose maintenance has the format of 0.12.0. It
+// ignores the scope.
+func ServicesWithOldMaintenance(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byTrait, oldMaintenance)
+}
+
+// oldMaintenanceOf returns the maintenance that a service has in the format of 0.12.0, with its target. That version
+// left removed services as they were when it ended the maintenance of a node or a selector, so theirs doesn't count.
+func oldMaintenanceOf(v View, s *model.Service) []*model.Maintenance {
+	m := *s.Maintenance
+	switch {
+	case m.OfNode:
+		m.Target.NodeUID = NodeOfService(v, s)
+		v.Scope = Everything
+		if node := v.NodeByUID(m.Target.NodeUID); node != nil {
+			m.Target.NodeID = new(node.ID)
+		}
+	case m.SelectorText != "":
+		m.Target.Selector = parseSelectorText(m.SelectorText)
+	default:
+		m.Target.ServiceID = new(s.ID)
+	}
+	if s.Gone() && m.Target.ServiceID == nil {
+		return nil
+	}
+	if m.ByRegistrar {
+		m.Target.Registrar = RegistrarOf(s)
+	}
+	m.SelectorText = ""
+	return []*model.Maintenance{&m}
+}
+
+// parseSelectorText is the inverse of model.MaintenanceTarget.SelectorText.
+func parseSelectorText(text string) model.Map {
+	rest := strings.TrimPrefix(text, "map[")
+	next := func() (word string, found bool) {
+		quoted, err := strconv.QuotedPrefix(strings.TrimLeft(rest, ": "))
+		if err != nil {
+			return "", false
+		}
+		rest = strings.TrimLeft(rest, ": ")[len(quoted):]
+		word, err = strconv.Unquote(quoted)
+		return word, err == nil
+	}
+	selector := model.Map{}
+	for key, found := next(); found; key, found = next() {
+		selector[key], _ = next()
+	}
+	return selector
+}

@@ -1,0 +1,69 @@
+package registry_test
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
+)
+
+// Each step of a maintenance reads a fixed number of rows for each of its services, however many those are.
+func TestGrowth_AMaintenanceCostsTheSameForEachService(t *testing.T) {
+	t.Parallel()
+	const small, large = 100, 400
+	all, acknowledge := model.Map{"env": "prod"}, []string{model.WarnFeedNameEmptied}
+	steps := []struct {
+		name  string
+		input func(ids []model.ServiceID) model.SetMaintenanceInput
+	}{
+		{"a selector begins", func([]model.ServiceID) model.SetMaintenanceInput {
+			return model.SetMaintenanceInput{Selector: all, Duration: new(time.Hour), Acknowledge: acknowledge}
+		}},
+		{"a list begins", func(ids []model.ServiceID) model.SetMaintenanceInput {
+			return model.SetMaintenanceInput{ServiceIDs: ids, Duration: new(2 * time.Hour)}
+		}},
+		{"the selector ends", func([]model.ServiceID) model.SetMaintenanceInput {
+			return model.SetMaintenanceInput{Selector: all, End: true}
+		}},
+		{"the list ends", func(ids []model.ServiceID) model.SetMaintenanceInput {
+			return model.SetMaintenanceInput{ServiceIDs: ids, End: true}
+		}},
+	}
+	rowsOfEach := func(size int) (perService []int64) {
+		synctest.Test(t, func(t *testing.T) {
+			var rows atomic.Int64
+			server := openWithChecks(t, t.TempDir(), &rows)
+			defer server.Stop()
+			var ids []model.ServiceID
+			for k := range size {
+				input := model.RegisterServiceInput{Name: fmt.Sprint("api", k), Address: "192.0.2.1", Port: 80, Labels: all}
+				service, _, err := server.RegisterService(fixture.Ctx, input)
+				fixture.NoError(t, err)
+				ids = append(ids, service.ID)
+			}
+			synctest.Sleep(2 * time.Second)
+			for _, step := range steps {
+				before := rows.Load()
+				result, err := server.SetMaintenance(fixture.Ctx, step.input(ids))
+				fixture.NoError(t, err)
+				fixture.Equal(t, "changed services", size, len(result.Services))
+				synctest.Sleep(2 * time.Second)
+				perService = append(perService, (rows.Load()-before)/int64(size))
+			}
+		})
+		return perService
+	}
+
+	few, many := rowsOfEach(small), rowsOfEach(large)
+
+	for k, step := range steps {
+		t.Logf("%s: %d rows for each of %d services, %d for each of %d", step.name, few[k], small, many[k], large)
+		if many[k]*2 > few[k]*3 {
+			t.Errorf("the rows for each service when %s have grown by more than 1.5 times", step.name)
+		}
+	}
+}

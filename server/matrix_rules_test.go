@@ -218,7 +218,8 @@ func maintenances(format string) rule {
 			const set = `mutation { setMaintenance(input: {serviceId: %q}) { revision } }`
 			service := w.service(w.launch(node), name)
 			w.must(admin, fmt.Sprintf(set, service))
-			return w.must(admin, fmt.Sprintf(`{ service(id: %q) { maintenance { id } } }`, service), "service", "maintenance", "id")
+			const read = `{ service(id: %q) { maintenance { id } } }`
+			return w.must(admin, fmt.Sprintf(read, service), "service", "maintenance", "id")
 		})
 	}
 	return operating(on("a1", "inside"), on("b1", "outside"))

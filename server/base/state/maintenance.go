@@ -15,6 +15,21 @@ const maintenances = Kind[model.Maintenance](model.KindMaintenance)
 
 const byMaintenance = "maintenance"
 
+// The tags of maintenances.
+const (
+	numbered Tag = "number/" // in the order of their numbers
+	ofTarget Tag = "target/" // by their TargetKey
+	endingAt Tag = "until/"  // those that end by themselves, in the order of their ends
+)
+
+func maintenanceTags(m *model.Maintenance) []Tag {
+	tags := []Tag{numbered.Is(sortable(SequenceNumber(string(m.ID)))), ofTarget.Is(m.TargetKey())}
+	if m.Until != nil {
+		tags = append(tags, endingAt.Is(sortable(m.Until.UnixMicro())))
+	}
+	return tags
+}
+
 func sortable(n int64) string { return fmt.Sprintf("%019d", n) }
 
 // maintenanceKeys returns the maintenances that a service keeps in existence. A removed lease keeps those of operators,

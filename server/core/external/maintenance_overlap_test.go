@@ -175,6 +175,7 @@ func TestEndMaintenance_EndsItForSomeServicesOrForAll(t *testing.T) {
 		dbB, dbC := register(t, server, labelledDB(hostB, rack)), register(t, server, labelledDB(hostC, nil))
 		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack})
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: dbB.ID})
+		withC := []model.ServiceID{dbB.ID, dbC.ID}
 
 		for name, c := range map[string]struct {
 			input model.EndMaintenanceInput
@@ -182,7 +183,7 @@ func TestEndMaintenance_EndsItForSomeServicesOrForAll(t *testing.T) {
 		}{
 			"an unknown id":       {model.EndMaintenanceInput{ID: "mnt-9"}, model.NotFound},
 			"an empty list":       {model.EndMaintenanceInput{ID: "mnt-1", ServiceIDs: []model.ServiceID{}}, model.Invalid},
-			"a service beside it": {model.EndMaintenanceInput{ID: "mnt-1", ServiceIDs: []model.ServiceID{"svc-1", dbC.ID}}, model.Conflict},
+			"a service beside it": {model.EndMaintenanceInput{ID: "mnt-1", ServiceIDs: withC}, model.Conflict},
 		} {
 			_, err := server.Services.EndMaintenance(fixture.Ctx, c.input)
 			fixture.Equal(t, "the error for "+name, c.want, model.CodeOf(err))
@@ -208,8 +209,10 @@ func TestMaintenance_GoesWithItsLastService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		plain, lease := register(t, server, labelledDB(hostA, nil)), register(t, server, leasedDB(hostB))
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceIDs: []model.ServiceID{plain.ID, lease.ID},
-			Acknowledge: []string{model.WarnFeedNameEmptied}})
+		setMaintenance(t, server, model.SetMaintenanceInput{
+			ServiceIDs:  []model.ServiceID{plain.ID, lease.ID},
+			Acknowledge: []string{model.WarnFeedNameEmptied},
+		})
 
 		fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, plain.ID)))
 		fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, lease.ID)))

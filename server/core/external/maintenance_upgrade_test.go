@@ -28,8 +28,8 @@ func (c upgradingCluster) List() []*model.Server {
 	return c.clusterWithFollower.List()
 }
 
-// While a server of 0.12.0 remains, a maintenance is stored in its format, which has room for one for each service. After
-// the upgrade, the leader converts them, and no entry changes by that.
+// While a server of 0.12.0 remains, a maintenance is stored in its format, which has room for one for each service.
+// After the upgrade, the leader converts them, and no entry changes by that.
 func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 // hasOldFormat reports whether a maintenance exists only in its service, as in 0.12.0.
 func hasOldFormat(maintenance *model.Maintenance) bool { return maintenance.ID == "" }
 
-// ConvertMaintenances stores the maintenances in the format of 0.12.0 as objects, once all servers can read those. It has
-// to be called regularly.
+// ConvertMaintenances stores the maintenances in the format of 0.12.0 as objects, once all servers can read those.
+// It has to be called regularly.
 //
 // Services share a maintenance only if their target, their reason and their end are the same. So each service stays out
 // of the feed exactly as long as it would have.

@@ -107,7 +107,9 @@ func resolveTarget(
 }
 
 // coveredToChange returns the services of a maintenance that the caller may change, and whether it covers others too.
-func coveredToChange(ctx context.Context, v View, maintenance *model.Maintenance) (own []*model.Service, hasOthers bool) {
+func coveredToChange(
+	ctx context.Context, v View, maintenance *model.Maintenance,
+) (own []*model.Service, hasOthers bool) {
 	principal, scope := model.PrincipalOf(ctx), state.ScopeOf(ctx)
 	mayChange := func(service *model.Service) bool {
 		if principal.Role == model.Registrar {

@@ -151,7 +151,8 @@ func noteSkipped(cli *kit.CLI, skipped []client.Service, node string) {
 		names = append(names, s.Name)
 	}
 	if len(names) > 0 {
-		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", strings.Join(names, ", "), node)
+		list := strings.Join(names, ", ")
+		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", list, node)
 	}
 }
 

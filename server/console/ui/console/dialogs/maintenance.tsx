@@ -3,6 +3,8 @@ import { useCluster, useConsole } from '../context';
 import { counted, some } from '../format';
 import * as api from '../operations';
 import { Ask } from '../parts/dialog';
+import { Trouble } from '../parts/page';
+import { useQuery } from '../query';
 import type { Service } from '../service/draft';
 import type { Values } from '../settings/draft';
 import { Controls, useEdit } from '../settings/edit';
@@ -15,8 +17,19 @@ const fields = {
 
 const newTerms = { reason: '', duration: '1h' };
 
-// termsOf returns the reason of a service's maintenance, and the time from `now` to its end.
-function termsOf({ maintenance }: Service, now: number): typeof newTerms {
+// Own is the maintenance that an operator has set for a service itself, if any. Others may cover that service too.
+interface Own {
+  maintenance?: api.MaintenanceTermsFragment;
+  version: string; // of the service
+}
+
+function ownOf({ service, maintenances }: api.MaintenancesOfServiceQuery): Own | undefined {
+  const maintenance = maintenances?.nodes.find((m) => m.target.serviceId && !m.byRegistrar);
+  return service ? { maintenance, version: service.settingsVersion } : undefined;
+}
+
+// termsOf returns the reason of a maintenance, and the time from `now` to its end.
+function termsOf({ maintenance }: Own, now: number): typeof newTerms {
   if (!maintenance) return newTerms;
   if (!maintenance.until) return { reason: maintenance.reason, duration: '' };
   const minutes = Math.ceil((Date.parse(maintenance.until) - now) / 60_000);
@@ -32,22 +45,34 @@ function inputOf(terms: typeof newTerms, changes: Values): api.SetMaintenanceInp
 }
 
 export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
+  const loaded = useQuery(api.MaintenancesOfService, { id: of.id });
+  const own = loaded.data && ownOf(loaded.data);
+  if (own) return <MaintenanceForm of={of} own={own} />;
+  if (!loaded.error) return null;
+  return (
+    <Ask title={`Maintenance of ${of.name}`}>
+      <Trouble of={loaded} />
+    </Ask>
+  );
+}
+
+function MaintenanceForm({ of, own }: { of: Service; own: Own }): ReactNode {
   const { client, say, present: cluster } = useConsole();
   const [openedAt] = useState(() => cluster.now());
-  const read = async (): Promise<Service | null | undefined> => {
-    const { service } = await client.run(api.ServicePage, { id: of.id });
-    const hasEnded = of.maintenance && !service?.maintenance;
-    return hasEnded ? null : service;
+  const read = async (): Promise<Own | undefined> => {
+    const present = ownOf(await client.run(api.MaintenancesOfService, { id: of.id }));
+    const hasEnded = own.maintenance && !present?.maintenance;
+    return hasEnded ? undefined : present;
   };
-  const valuesOf = (service: Service): typeof newTerms => termsOf(service, openedAt);
-  const form = useEdit({ of, read, fields, valuesOf }, async (changes, present): Promise<undefined> => {
+  const valuesOf = (stored: Own): typeof newTerms => termsOf(stored, openedAt);
+  const form = useEdit({ of: own, read, fields, valuesOf }, async (changes, present): Promise<undefined> => {
     const terms = inputOf(valuesOf(present), changes);
     const keepsEnd = present.maintenance && !('duration' in changes);
     const input = keepsEnd ? { reason: terms.reason, keepEnd: true } : terms;
-    await client.run(api.SetMaintenance, { input: { ...input, serviceId: of.id, ifVersion: present.settingsVersion } });
+    await client.run(api.SetMaintenance, { input: { ...input, serviceId: of.id, ifVersion: present.version } });
     say(`Service ${of.name} is in maintenance.`);
   });
-  const submit = of.maintenance ? 'Save' : 'Start maintenance';
+  const submit = own.maintenance ? 'Save' : 'Start maintenance';
   return (
     <Ask title={`Maintenance of ${of.name}`} submit={submit} onSubmit={form.submit}>
       <p>
@@ -94,17 +119,38 @@ export function NodeMaintenanceDialog({ id }: { id: string }): ReactNode {
   );
 }
 
+// describeEnd says that a maintenance has ended, and which others keep its services out.
+function describeEnd(name: string, remaining?: { id: string }[] | null): string {
+  if (!remaining?.length) return `${name} has ended.`;
+  return `${name} has ended. Services stay out because of ${some(remaining.map(({ id }) => id))}.`;
+}
+
+const afterTheEnd = 'A healthy service returns to the discovery feed, unless another maintenance covers it.';
+
 export function EndNodeMaintenanceDialog({ id }: { id: string }): ReactNode {
   const { client, say } = useConsole();
   const submit = async (): Promise<undefined> => {
-    const { setMaintenance } = await client.run(api.SetMaintenance, { input: { nodeId: id, end: true } });
-    const ended = setMaintenance?.services?.length ?? 0;
-    if (ended === 0) throw new Error('each of these services has its own maintenance; end that on its page');
-    say(`The maintenance of ${counted(ended, 'service')} has ended.`);
+    const { setMaintenance } = await client.run(api.EndNodeMaintenance, { id });
+    say(describeEnd(`The maintenance of ${id}`, setMaintenance?.remaining));
   };
   return (
     <Ask title={`End the maintenance of ${id}?`} submit="End maintenance" onSubmit={submit}>
-      <p>Its healthy services return to the discovery feed. A service that has its own maintenance keeps that.</p>
+      <p>{afterTheEnd}</p>
+    </Ask>
+  );
+}
+
+export function EndMaintenanceDialog({ id, services }: { id: string; services: number }): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (): Promise<undefined> => {
+    const { endMaintenance } = await client.run(api.EndMaintenance, { id });
+    say(describeEnd(`The maintenance ${id}`, endMaintenance?.remaining));
+  };
+  return (
+    <Ask title={`End the maintenance ${id}?`} submit="End maintenance" onSubmit={submit}>
+      <p>
+        It covers {counted(services, 'service')}. {afterTheEnd}
+      </p>
     </Ask>
   );
 }

@@ -14,6 +14,7 @@ export const keyFields = {
   Job: 'id',
   JobRun: 'id',
   JoinToken: 'id',
+  Maintenance: 'id',
   Node: 'id',
   Problem: 'id',
   Project: 'id',

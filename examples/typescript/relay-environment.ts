@@ -14,6 +14,7 @@ const keyFields: Record<string, string> = {
   Job: 'id',
   JobRun: 'id',
   JoinToken: 'id',
+  Maintenance: 'id',
   Node: 'id',
   Problem: 'id',
   Project: 'id',

@@ -3,51 +3,90 @@ package simulation_test
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry"
 )
 
-// endMaintenance ends one of the maintenances by its id, for all of its services or for one that it may cover.
-func (o *operator) endMaintenance(ctx context.Context) {
-	choice := o.random.below(8)
-	var only []model.ServiceID
-	if o.random.chance(0.3) {
-		only = []model.ServiceID{o.aService()}
+// drawAnyHost chooses the host that the variant "any" means during the next step.
+func (w *world) drawAnyHost() { w.anyHost = pick(w.injector.random, w.hosts) }
+
+// chooseHost returns the host that a variant means: the home of the project's database, the next one, or any.
+func (w *world) chooseHost(p *project, variant string) *host {
+	if variant == "any" {
+		return w.anyHost
 	}
-	end := func(ctx context.Context, l *serverRun) ([]*model.Service, int64, error) {
-		in := model.EndMaintenanceInput{ID: "mnt-1", ServiceIDs: only}
-		if all := slices.Collect(state.MaintenancesAfter(l.View(), "")); len(all) > 0 {
-			in.ID = all[choice%len(all)].ID
+	k := 0
+	if l := w.serverRun.Load(); l != nil {
+		v := l.View()
+		if o := v.VolumeRecord(p.volume()); o != nil && v.NodeByUID(o.Home) != nil {
+			k = slices.Index(w.hosts, w.hostNamed(v.NodeByUID(o.Home).ID))
 		}
-		result, err := l.Services.EndMaintenance(ctx, in)
-		if err != nil {
-			return nil, 0, err
-		}
-		return result.Services, result.Revision, nil
 	}
-	o.changeSeveral(ctx, "end maintenance", selection{}, end)
+	if variant == "next" {
+		k++
+	}
+	return w.hosts[k%len(w.hosts)]
 }
 
-// verifyMaintenances checks that each maintenance covers a service, and that each service shows the one of its
-// maintenances that ends last.
-func (c *cluster) verifyMaintenances(v registry.View) {
-	for m := range state.MaintenancesAfter(v, "") {
-		if len(slices.Collect(state.CoveredServices(v, m.ID, ""))) == 0 {
-			c.fault("the maintenance %s covers no service", m.ID)
-		}
-	}
-	for s := range state.Where(v.Services(), state.IsInMaintenance) {
-		shown, all := s.Maintenance, state.MaintenancesOf(v, s)
-		if len(all) == 0 || len(all) != len(shown.Coverage.By) {
-			c.fault("%s names the maintenances %v, of which %d exist", s.ID, shown.Coverage.By, len(all))
-		}
-		for _, m := range all {
-			endsLater := shown.Until != nil && !m.IsOver(*shown.Until)
-			if endsLater || m.ID == shown.ID && m.Edition != shown.Edition {
-				c.fault("%s shows %s, but is covered by %s", s.ID, encoded(shown), encoded(m))
-			}
+func (w *world) askNode(h *host, mutation string) verdict {
+	return w.send(request{mutation: mutation, input: fields{"id": h.name}})
+}
+
+func (w *world) cordon(p *project, variant string) { w.askNode(w.chooseHost(p, variant), "cordonNode") }
+
+func (w *world) uncordon(p *project, variant string) {
+	w.askNode(w.chooseHost(p, variant), "uncordonNode")
+}
+
+func (w *world) drain(p *project, variant string) { w.askNode(w.chooseHost(p, variant), "drainNode") }
+
+func (w *world) drainWithData(p *project, variant string) {
+	w.send(request{mutation: "drainNode", input: fields{"id": w.chooseHost(p, variant).name, "moveData": true}})
+}
+
+const evictionDeadline = 20 * time.Second
+
+// evict drains with a deadline, after which the node stops what it still runs.
+func (w *world) evict(p *project, variant string) {
+	w.disturb()
+	input := fields{"id": w.chooseHost(p, variant).name, "deadline": evictionDeadline.String()}
+	w.send(request{mutation: "drainNode", input: input})
+}
+
+func (w *world) removeNode(p *project, variant string) { w.remove(w.chooseHost(p, variant)) }
+
+func (w *world) remove(h *host) {
+	w.disturb()
+	input := fields{"id": h.name, "acknowledge": []string{model.WarnNodeInUse}}
+	w.send(request{mutation: "removeNode", input: input, permits: mayAbandon})
+}
+
+func (w *world) forgetNode(p *project, variant string) {
+	input := fields{"id": w.chooseHost(p, variant).name, "acknowledge": []string{model.WarnNodeInUse}}
+	w.send(request{mutation: "forgetNode", input: input, permits: mayAbandon})
+}
+
+func (w *world) releaseBrake(*project, string) {
+	w.send(request{mutation: "releaseBrake", input: fields{}})
+}
+
+// requestsPerTask is the number of requests that an operator sends for one step.
+const requestsPerTask = 4
+
+// delegate returns an operation that lets an idle operator work, while the script continues.
+func delegate(action func(*operator, context.Context)) func(*world, *project, string) {
+	return func(w *world, _ *project, _ string) {
+		select {
+		case o := <-w.idle:
+			w.background(func() {
+				for range requestsPerTask {
+					action(o, w.ctx)
+					sleep(w.ctx, o.random.span(0, w.plan.pause/requestsPerTask))
+				}
+				w.idle <- o
+			})
+		default:
 		}
 	}
 }

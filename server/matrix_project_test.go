@@ -30,6 +30,7 @@ func deployerCalls() map[string][]string {
 			`changes(objectId: "$app")`, `timeline(filter: {objectId: "$service"})`, `usageHistory(id: "$app")`,
 			`why(id: "$project/web")`, `why(id: "$instance")`, `why(id: "project:$project")`, `why(id: "$project/tidy")`,
 			`why(id: "$project.data")`, `instance(id: "$instance")`, `service(id: "$service")`,
+			`maintenances`, `maintenances(serviceId: "$service")`,
 			`app(id: "$app")`, `app(id: "$project/web")`, `appSettings(id: "$app")`,
 			`project(name: "$project")`, `projectMove(name: "$project")`, `projectVariables(project: "$project")`,
 			`differingProjectVariables(project: "$project", checksums: {of_$project: "0"})`,

@@ -234,7 +234,7 @@ func TestMaintenance_ARegistrarControlsOnlyItsOwnForADay(t *testing.T) {
 		_, err = server.Services.EndMaintenance(owner, model.EndMaintenanceInput{ID: "mnt-2"})
 		fixture.WantCode(t, err, model.Forbidden)
 		_, err = server.Services.EndMaintenance(stranger, model.EndMaintenanceInput{ID: "mnt-2"})
-		fixture.WantCode(t, err, model.NotFound)
+		fixture.WantCode(t, err, model.Forbidden)
 		_, err = server.SetMaintenance(owner, forADay)
 		fixture.NoError(t, err)
 		wantMaintenances(t, server, "mnt-2", "mnt-3")

@@ -49,12 +49,12 @@ func servicesToEnd(ctx context.Context, v View, in model.EndMaintenanceInput) ([
 	}
 	own, _ := coveredToChange(ctx, v, maintenance)
 	switch principal := model.PrincipalOf(ctx); {
+	case principal.Role == model.Registrar && maintenance.Target.Registrar != principal.Key:
+		return nil, refuseRegistrar(principal, "end only a maintenance that it has set")
 	case len(own) == 0 && coversVisibleService(v, maintenance):
 		return nil, requireRoleForExternal(ctx)
 	case len(own) == 0:
 		return nil, notFound
-	case principal.Role == model.Registrar && maintenance.Target.Registrar != principal.Key:
-		return nil, refuseRegistrar(principal, "end only a maintenance that it has set")
 	case in.ServiceIDs == nil:
 		return own, nil
 	}

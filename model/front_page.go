@@ -8,7 +8,7 @@ type FrontPages struct {
 	// Current and Target are the releases of the app at the time of the examination.
 	Current int `json:"current"`
 	Target  int `json:"target"`
-	// Hosts has those whose front page has worked, as NAME[/PATH].
+	// Hosts has those whose front page has worked, as NAME[/PATH], or by a name such as "port 8000".
 	Hosts []string `json:"hosts,omitempty"`
 	// Statuses has the HTTP status of each of Hosts, after its redirects. Earlier versions have stored none.
 	Statuses map[string]int `json:"statuses,omitempty"`

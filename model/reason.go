@@ -82,6 +82,9 @@ const (
 	BecausePinnedNodeLost ReasonCode = "PINNED_NODE_LOST"
 	// BecauseReleaseFailed: the latest release has failed.
 	BecauseReleaseFailed ReasonCode = "RELEASE_FAILED"
+	// BecauseRouteFailed: a domain keeps its previous route, because the new one has not answered within the deadline.
+	// Subject: the domain.
+	BecauseRouteFailed ReasonCode = "ROUTE_FAILED"
 	// BecauseMigrationOverdue: a migration still runs after the deadline. Subject: its instance.
 	BecauseMigrationOverdue ReasonCode = "MIGRATION_OVERDUE"
 	// BecauseSlowStart: a new replica may be migrating data, and gets more time than the deadline.

@@ -108,3 +108,42 @@ func TestVerdict_AFailureNamesItsErrorAndOnlyUsefulAdvice(t *testing.T) {
 		{badAPI + `muster up --backup --wait`, exitWait, "--with-data"},
 	})
 }
+
+// frontedProject has a site with a domain, and one with only a forwarded port.
+const frontedProject = `
+name: shop
+x-base: &base
+  image: toolbox
+  command: httpd -f -p 8080 -h /www
+  configs: [{source: page, target: /www/cgi-bin/index.cgi, mode: 0755}]
+  stop_grace_period: 1s
+services:
+  web:
+    <<: *base
+    environment: {STATUS: 200}
+    x-muster: {stable_for: 0s, drain_for: 0s, deadline: 15s, hosts: [{host: shop.localhost, port: $PORT}]}
+  api:
+    <<: *base
+    environment: [STATUS]
+    ports: ["8000:8080"]
+    x-muster: {stable_for: 0s, drain_for: 0s, deadline: 15s}
+configs:
+  page:
+    content: |
+      #!/bin/sh
+      printf "Status: $$STATUS Page\r\n\r\n"
+`
+
+func TestVerdict_VisitorsKeepTheFrontThatWorks(t *testing.T) {
+	site := newAppSite(t, 1)
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	runComposeSteps(t, site, frontedProject, []composeStep{
+		{`STATUS=200 PORT=8080 muster up --wait`, exitOK, "shop.localhost"},
+		{`STATUS=500 PORT=8080 muster up --wait`, exitWait, "the front page of port 8000 used to work"},
+		{`STATUS=200 PORT=8081 muster up --wait`, exitWait, "web gives no answer at port 8081"},
+		{`muster host list`, exitOK, "port=8080"},
+		{`STATUS=200 PORT=8080 muster up --wait`, exitOK, "RUNNING"},
+		{`muster deploy shop/web --host shop.localhost,port=8081 --wait`, exitWait, "visitors keep the previous route"},
+		{`muster why shop/web`, exitOK, "web gives no answer at port 8081"},
+	})
+}

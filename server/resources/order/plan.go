@@ -38,6 +38,8 @@ type Change struct {
 	IsLoginPage bool `json:"isLoginPage,omitempty"`
 	// IsNew marks an address that has never been served.
 	IsNew bool `json:"isNew,omitempty"`
+	// Trial has the answers that the change still needs.
+	Trial Trial `json:"trial,omitzero"`
 
 	AwaitsLogin bool `json:"awaitsLogin,omitempty"`
 	HasSwitched bool `json:"hasSwitched,omitempty"`
@@ -123,7 +125,7 @@ func (p Plan) Advance(stored Routes, progress Progress) (Plan, Routes) {
 
 func (p Plan) addLogin(routes Routes, address string, progress Progress) bool {
 	c := p.Changes[address]
-	if !c.AwaitsLogin || c.IsAbandoned || c.Wanted.Login != "" && !progress(c.Wanted.Login).IsProven {
+	if !c.AwaitsLogin || c.IsAbandoned || c.Trial.OfLogin || !c.isLoginProven(progress) {
 		return false
 	}
 	routes[address] = routes[address].withLoginOf(c.Wanted)
@@ -132,9 +134,13 @@ func (p Plan) addLogin(routes Routes, address string, progress Progress) bool {
 	return true
 }
 
+func (c Change) isLoginProven(progress Progress) bool {
+	return c.Wanted.Login == "" || progress(c.Wanted.Login).IsProven
+}
+
 func (p Plan) switchAddress(routes Routes, address string, progress Progress) bool {
 	c, waits := p.Changes[address]
-	if !waits || c.HasSwitched || c.IsAbandoned || c.AwaitsLogin {
+	if !waits || c.HasSwitched || c.IsAbandoned || c.AwaitsLogin || c.Trial.OfTarget {
 		return false
 	}
 	old := routes[address]
@@ -215,7 +221,7 @@ func (p Plan) Abandon(address string) Plan {
 		return p
 	}
 	p.Changes = maps.Clone(p.Changes)
-	c.IsAbandoned = true
+	c.IsAbandoned, c.Trial = true, Trial{}
 	p.Changes[address] = c
 	if c.HasSwitched {
 		delete(p.Changes, address)

@@ -14,6 +14,8 @@ type Request struct {
 	Services map[model.AppID]Service
 	// Before has the routes that visitors get, and Wanted those that they get in the end.
 	Before, Wanted Routes
+	// TriesRoutes reports that the caller can request pages. Otherwise no change waits for a [Trial].
+	TriesRoutes bool
 }
 
 // Service is an app as far as the order depends on it.
@@ -313,6 +315,7 @@ func (p *planner) planChange(address string) {
 		Wanted:      wanted,
 		IsLoginPage: p.isLoginPage(address),
 		IsNew:       !p.Before.At(address).Exists(),
+		Trial:       p.planTrial(address),
 		AwaitsLogin: p.getsLogin(address),
 	}
 	switch {
@@ -408,24 +411,21 @@ func (p *planner) isNeededByOthers(pruned, successor model.AppID) bool {
 
 // planEnd applies rule 6.
 func (p *planner) planEnd() {
-	var awaited, changed []model.AppID
-	var hasRun, replacesRelease bool
+	var awaited, changed, added []model.AppID
 	for _, id := range slices.Sorted(maps.Keys(p.Services)) {
 		s := p.Services[id]
 		if s.IsAwaited {
 			awaited = append(awaited, id)
-			hasRun = hasRun || s.HasRun
 		}
 		if s.Changes {
 			changed = append(changed, id)
-			replacesRelease = replacesRelease || s.HasRun
+		}
+		if s.Changes && !s.HasRun { // it is clean from the start, unlike a service with an earlier release
+			added = append(added, id)
 		}
 	}
-	p.Plan.Lifting = Condition{Clean: awaited}
+	p.Plan.Lifting = Condition{Clean: awaited, Proven: added}
 	p.Plan.Pruning = Condition{Clean: awaited, Proven: changed}
-	if hasRun && !replacesRelease { // only a new service can have the login that takes the place of a restriction
-		p.Plan.Lifting.Proven = changed
-	}
 }
 
 func (p *planner) needs(id model.AppID) []model.AppID { return p.Services[id].Needs }

@@ -66,6 +66,9 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 	}
 	d.App, d.Release = wait.App, wait.release
 	deferred := host.DeferredWarnings(d.Warnings)
+	if failure == nil && w.Wanted && len(deferred) > 0 && d.App.ReasonCode == model.BecauseRouteFailed {
+		failure, deferred = &exit.WaitError{Text: d.App.StatusReason + "; correct it and deploy again"}, nil
+	}
 	if failure == nil && w.Wanted && len(deferred) > 0 {
 		failure = awaitOtherRollouts(ctx, api, d.App, deferred, w.Timeout)
 	}

@@ -1,29 +1,49 @@
 package verdicts_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/platform/updates/verdicts"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func TestAdvice_NeverLeadsToTheReleaseOfABrokenVersion(t *testing.T) {
-	for name, isBroken := range map[string]bool{"after a broken version": true, "after a good version": false} {
-		t.Run(name, func(t *testing.T) {
-			withVisitedAPI(t, func(f *visitedAPI) {
-				f.Up(apiFile("second"))
-				want := "muster app rollback"
-				if isBroken {
-					f.visit(failingCalls(), 5)
-					f.wantVerdicts("WORKED BROKEN", true)
-					want = "!" + want
-				}
-				f.Apply(apiFile("third"))
-				f.visit(model.HostOutageInput{}, 0)
-				f.Acts["401"] = "sick"
+	for second, want := range map[string]string{"500": "!muster app rollback", "better": "muster app rollback"} {
+		t.Run(second, func(t *testing.T) {
+			behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+				f.Apply(fixture.ProxiedFile(second))
+				f.Advance(2 * time.Minute)
+				f.Apply(fixture.ProxiedFile("third"))
 				f.Advance(time.Minute)
+
+				f.Acts["third"] = "sick"
+				f.Advance(time.Minute)
+
 				f.Has(f.Explain("shop/web"), "muster app restart", want)
 			})
 		})
 	}
+}
+
+func TestAdvice_NeverLeadsToAVersionThatWasUndone(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(_ *testing.T, f *frontPageShop) {
+		f.repaired.Store(true)
+		f.Up(fixture.ProxiedFile("500"))
+		f.Up(fixture.ProxiedFile("unwanted"))
+		f.repaired.Store(false) // as after a migration
+
+		f.Must(f.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
+		f.Advance(2 * time.Minute)
+
+		f.wantVerdicts("WORKED WORKED BROKEN", true)
+		f.Has(fmt.Sprint(verdicts.Symptoms(f.View())[0].Remedies), "muster up", "!version 2")
+		f.Acts["crashing"] = "fail"
+		f.Apply(fixture.ProxiedFile("crashing"))
+		f.Reach(model.ProjectFailed, "")
+		f.Has(f.Explain("shop"), "muster up", "!return to version 2")
+	})
 }

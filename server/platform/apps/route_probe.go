@@ -64,7 +64,8 @@ func withRouteTrials(v View, a *model.App, reason model.Reason) (model.AppStatus
 		return model.AppDeploying, model.Reason{Text: due[k].String()}
 	}
 	if k := slices.IndexFunc(failed, isOwn); k >= 0 {
-		return model.AppRunning, model.Reason{Code: model.BecauseRouteFailed, Subject: failed[k].Key, Text: failed[k].String()}
+		trial := failed[k]
+		return model.AppRunning, model.Reason{Code: model.BecauseRouteFailed, Subject: trial.Key, Text: trial.String()}
 	}
 	return model.AppRunning, reason
 }

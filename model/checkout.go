@@ -56,7 +56,8 @@ type CheckoutPath struct {
 	Identity string `json:"identity,omitempty"`
 	// Fingerprint is a SHA-256 of its names and contents. It is empty for an empty source.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// ChangedAt is the time of its last change by the client's clock, in RFC 3339.
+	// ChangedAt is the time of its last change by the client's clock, in RFC 3339. It is empty if the last
+	// checkout had no files there, or has not deployed the path.
 	ChangedAt string `json:"changedAt,omitempty"`
 	// KeepsData reports that the user has chosen the live data over local changes that are not safe.
 	KeepsData bool `json:"keepsData,omitempty"`
@@ -88,6 +89,8 @@ const (
 	WarnPathInUse = "PATH_IN_USE"
 	// WarnDirectoryReplaced: the source of a bind mount is missing, empty or replaced, and the live data stays.
 	WarnDirectoryReplaced = "DIRECTORY_REPLACED"
+	// WarnFileNotSent: the command line of `exec` or `run` names a mounted file whose local changes were not sent.
+	WarnFileNotSent = "FILE_NOT_SENT"
 	// WarnFilesSetAside: a rollback replaces or removes files of a bind mount. `muster volume export --kept` gets them.
 	WarnFilesSetAside = "FILES_SET_ASIDE"
 	// WarnFilesStay: a rollback does not undo some files of a bind mount, because services have written there.

@@ -37,6 +37,7 @@ func confirmationLists() []confirmationList {
 		{"stack.codesOfYes", "`--acknowledge` or `--yes`"},
 		{"stack.askedWarnings", "`--acknowledge`"},
 		{"kit.SendInterrupting", "`--acknowledge`"},
+		{"localpath.DeclareConsent", "`--acknowledge`"},
 		{"compose.AccessRiskCodes", "`--acknowledge`"},
 	}
 }

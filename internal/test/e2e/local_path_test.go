@@ -81,7 +81,8 @@ func TestLocalPath_WithPostgreSQL(t *testing.T) {
 	l.run(exitOK, export+"muster volume import ledger.bind-pg -", "is kept as")
 
 	l.run(exitConflict, "mv ../ledger ../books; cd ../books; muster up --yes", "DIRECTORY_RENAMED", "muster up -p ledger")
-	l.run(exitOK, "rm -r pg/global; cp -a backup/global pg; muster up -p ledger --wait", "./pg was replaced")
+	l.run(exitConflict, "rm -r pg/global; cp -a backup/global pg; muster up -p ledger", "./pg was replaced")
+	l.run(exitOK, "muster up -p ledger --keep-data pg --wait")
 	l.query(count, "2000")
 	l.run(exitOK, "muster down -p ledger")
 }

@@ -271,6 +271,33 @@ func (p *Plan) WasReplaced(before model.CheckoutPath) bool {
 	return false
 }
 
+// WasRestored is WasReplaced without doubt, for the checkout that has deployed before. The source is another directory
+// now, or it has received files that are not sent, or a file was put back over one that services may have written.
+//
+// The last case doesn't count with KeepData: the user has chosen the live data for the files of this directory.
+func (p *Plan) WasRestored(before model.CheckoutPath) bool {
+	if !p.state.isWritten() || p.Replaces {
+		return false
+	}
+	at, _ := time.Parse(time.RFC3339Nano, before.ChangedAt)
+	hadFiles := !at.IsZero()
+	isOther := !hadFiles || before.Identity != p.Source.Identity
+	for name, changed := range p.source.changedAt {
+		wanted := p.manifest.Entries[name]
+		_, isEdited := p.state.Edited[name]
+		mayBeWritten := isEdited || wanted.isBinary() && p.state.Written[path.Dir(name)]
+		switch isSent := wanted.Content != p.state.Record.Entries[name].Content; {
+		case isSent:
+			if hadFiles && isOther && name != "." && !p.options.Tracked[name] { // it would mix with the live data
+				return true
+			}
+		case isOther, changed.After(at) && mayBeWritten && !p.options.KeepData:
+			return true
+		}
+	}
+	return false
+}
+
 // LacksData reports whether the source is missing or empty, while the volume keeps what services have written.
 func (p *Plan) LacksData() bool {
 	return p.state.isWritten() && !p.Replaces && len(p.source.changedAt) == 0

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -106,7 +107,14 @@ func (s *Snapshot) FindUnsent(ctx context.Context, source string, sentAt time.Ti
 	return ""
 }
 
-// comparison is one run of FindUnsent.
+// IsUnsent is FindUnsent for one local file, which has a name relative to its source. It reads a file of any size.
+func (s *Snapshot) IsUnsent(ctx context.Context, file, name string, sentAt time.Time) bool {
+	info, err := os.Lstat(file)
+	c := comparison{Snapshot: s, sentAt: sentAt, budget: math.MaxInt64}
+	return err == nil && c.isUnsent(ctx, file, name, info)
+}
+
+// comparison is one run of FindUnsent or IsUnsent.
 type comparison struct {
 	*Snapshot
 	sentAt time.Time

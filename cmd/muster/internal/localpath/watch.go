@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,10 +24,12 @@ type Options struct {
 	App model.AppID // default: that of the replica
 	// Dir is the directory of the project; default: that of the last deployment, if it is on this machine.
 	Dir string
-	// Mounted has the absolute local paths that the Compose files give the service; default unknown.
-	Mounted []string
+	// Mounted has the absolute local paths that the Compose files give the service, by their targets; default unknown.
+	Mounted map[string]string
 	// Fresh says that the service has just got the local files.
 	Fresh bool
+	// Command is about to run; default: none, as for a copy.
+	Command Command
 }
 
 // watch is one call of Watch.
@@ -43,22 +46,39 @@ type watch struct {
 
 // Watch surrounds a command in a service, which may be nil. It names a local file of which the command would see an
 // outdated copy. finish names the local paths whose copies have changed meanwhile.
-func Watch(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service, o Options) (finish func()) {
+//
+// CONFLICT: the command line names such a file, and the user has not accepted that. Watch refuses no other command,
+// because a checkout often has edits that are not meant to be deployed yet.
+func Watch(
+	ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service, o Options,
+) (finish func(), _ error) {
 	w := &watch{Options: o, cli: cli, api: api, service: s}
 	starting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if !w.readProject(starting) {
-		return func() {}
+		return func() {}, nil
 	}
 	w.before = map[string]*volumefill.Snapshot{}
 	for _, b := range w.binds {
 		w.before[b.Volume], _ = volumefill.TakeSnapshot(starting, api, b.Volume)
 	}
-	if name := w.findOutdated(starting); name != "" {
-		cli.Notify("note: the command sees a copy that lacks the local change of %s: send it with muster compose "+
-			"restart %s", output.OneLine(name), w.app.Name)
+	if err := w.refuseUnsentFiles(ctx, o.Command); err != nil {
+		return nil, err
 	}
-	return func() { w.noteWrites(ctx) }
+	if name := w.findOutdated(starting); name != "" {
+		cli.Notify("note: the command sees a copy that lacks the local change of %s: send it with %s",
+			output.OneLine(name), w.restartCommand())
+	}
+	return func() { w.noteWrites(ctx) }, nil
+}
+
+// restartCommand returns the command that sends the local files. It names the project, unless the directory has that
+// name, so that a command for staging never leads to a restart of production.
+func (w *watch) restartCommand() string {
+	if filepath.Base(w.Dir) == w.app.Project {
+		return "muster compose restart " + w.app.Name
+	}
+	return "muster compose -p " + w.app.Project + " restart " + w.app.Name
 }
 
 // readProject reports whether the service may have copies of local paths.
@@ -96,16 +116,22 @@ func (w *watch) localPathOf(b model.Bind) string {
 	return filepath.Join(w.Dir, b.Source)
 }
 
-// sentAt returns the last change that a path had when this checkout deployed it, or zero.
-func (w *watch) sentAt(b model.Bind) (at time.Time) {
+// sentPath returns what the server remembers of a path, or the zero value if another checkout has deployed last.
+func (w *watch) sentPath(b model.Bind) model.CheckoutPath {
 	if !w.isLastCheckout(w.Dir) {
-		return at
+		return model.CheckoutPath{}
 	}
 	for _, p := range w.applied.Checkout.Paths {
 		if p.Source == b.Source {
-			at, _ = time.Parse(time.RFC3339Nano, p.ChangedAt)
+			return p
 		}
 	}
+	return model.CheckoutPath{}
+}
+
+// sentAt returns the last change that a path had when this checkout deployed it, or zero.
+func (w *watch) sentAt(b model.Bind) time.Time {
+	at, _ := time.Parse(time.RFC3339Nano, w.sentPath(b).ChangedAt)
 	return at
 }
 
@@ -133,7 +159,7 @@ func (w *watch) findOutdated(ctx context.Context) string {
 			return name
 		}
 	}
-	for _, local := range w.Mounted {
+	for _, local := range slices.Sorted(maps.Values(w.Mounted)) {
 		isCurrent := slices.ContainsFunc(current, func(dir string) bool { return model.Within(local, dir) })
 		if isCurrent || w.service.StartedAt == nil {
 			continue
@@ -148,7 +174,8 @@ func (w *watch) findOutdated(ctx context.Context) string {
 // findEditSinceDeployment also finds an edit of a release's files after which the replica was started again.
 func (w *watch) findEditSinceDeployment(b model.Bind) string {
 	local := w.localPathOf(b)
-	mayMount := len(w.service.Runtime.MountFiles) > 0 && (w.Mounted == nil || slices.Contains(w.Mounted, local))
+	isMounted := slices.Contains(slices.Collect(maps.Values(w.Mounted)), local)
+	mayMount := len(w.service.Runtime.MountFiles) > 0 && (w.Mounted == nil || isMounted)
 	if b.Kind != model.BindFiles || !mayMount || w.sentAt(b).IsZero() {
 		return ""
 	}

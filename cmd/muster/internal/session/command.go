@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
 	"github.com/muster-cloud/muster/model"
@@ -25,7 +26,8 @@ type commandFlags struct {
 	tools      bool
 }
 
-func (e *commandFlags) declare(f *pflag.FlagSet) {
+func (e *commandFlags) declare(cli *kit.CLI, f *pflag.FlagSet) {
+	localpath.DeclareConsent(cli, f)
 	f.StringVarP(&e.user, "user", "u", "",
 		"`USER` to run as, with an optional :GROUP; if unset, that of the app or service, or root")
 	f.StringVarP(&e.dir, "dir", "w", "",
@@ -74,7 +76,12 @@ func checkNameAndCommand(c *cobra.Command, args []string) error {
 
 // attachCommand runs a command with the streams of this process, and returns its exit code as an error.
 func attachCommand(ctx context.Context, cli *kit.CLI, t *target, request model.ExecRequest, stdin bool) error {
-	defer t.watchCopies(ctx, cli)()
+	t.paths.Command = t.describeCommand(request)
+	finishWatch, err := t.watchCopies(ctx, cli)
+	if err != nil {
+		return err
+	}
+	defer finishWatch()
 	streams := client.ExecStreams{Stdout: cli.Std.Out, Stderr: cli.Std.Err}
 	if stdin {
 		streams.Stdin = cli.Std.In

@@ -72,7 +72,11 @@ func ParseCopy(source, destination string) (Copy, error) {
 func (c Copy) Run(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) error {
 	p := &copier{cli: cli, target: &target{api: api, instance: s.InstanceID, service: s}}
 	p.target.paths = c.Paths
-	defer p.target.watchCopies(ctx, cli)()
+	finishWatch, err := p.target.watchCopies(ctx, cli)
+	if err != nil {
+		return err
+	}
+	defer finishWatch()
 	if c.Inward {
 		return p.upload(ctx, c.From, c.To)
 	}

@@ -65,7 +65,11 @@ func CopyCommand(cli *kit.CLI) *cobra.Command {
 			if p.target, err = findTarget(c.Context(), cli, fromName+toName, replica); err != nil {
 				return err
 			}
-			defer p.target.watchCopies(c.Context(), cli)()
+			finishWatch, err := p.target.watchCopies(c.Context(), cli)
+			if err != nil {
+				return err
+			}
+			defer finishWatch()
 			if toName == "" {
 				return p.download(c.Context(), from, to)
 			}

@@ -66,7 +66,7 @@ func ExecCommand(cli *kit.CLI) *cobra.Command {
 			return attachCommand(c.Context(), cli, t, request, e.stdin)
 		},
 	}
-	e.declare(c.Flags())
+	e.declare(cli, c.Flags())
 	declareReplica(c.Flags(), &replica)
 	c.Flags().BoolVar(&inheritEnv, "inherit-env", false,
 		"give the command the environment variables of the app or service; if unset, only those of an app")

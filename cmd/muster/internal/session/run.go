@@ -49,7 +49,7 @@ func RunCommand(cli *kit.CLI) *cobra.Command {
 			return runOneOff(c.Context(), cli, model.AppID(args[0]), request, e.stdin)
 		},
 	}
-	e.declare(c.Flags())
+	e.declare(cli, c.Flags())
 	return c
 }
 

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"io"
 	"slices"
 	"strings"
 
@@ -131,9 +132,31 @@ func (t *target) exec(
 	return t.api.Exec(ctx, t.instance, request, streams)
 }
 
-// watchCopies notes outdated copies of local paths now, and changed ones when the result is called.
-func (t *target) watchCopies(ctx context.Context, cli *kit.CLI) (finish func()) {
+// watchCopies notes outdated copies of local paths now, and changed ones when the result is called. It returns the
+// errors of localpath.Watch.
+func (t *target) watchCopies(ctx context.Context, cli *kit.CLI) (finish func(), _ error) {
 	return localpath.Watch(ctx, cli, t.api, t.service, t.paths)
+}
+
+// describeCommand returns what watchCopies has to know of a command.
+func (t *target) describeCommand(request model.ExecRequest) localpath.Command {
+	c := localpath.Command{Words: request.Command, Dir: request.Dir, Checksums: t.readChecksums}
+	if t.service != nil {
+		c.Dir = cmp.Or(c.Dir, t.service.Dir)
+	}
+	return c
+}
+
+// readChecksums returns the output of the node's sha256sum for some files. A file without a line counts as different.
+func (t *target) readChecksums(ctx context.Context, paths []string) string {
+	var out strings.Builder
+	request := model.ExecRequest{
+		Command: append([]string{model.ExecToolsDir + "/sha256sum"}, paths...),
+		User:    "0",
+		Tools:   true,
+	}
+	_, _ = t.api.Exec(ctx, t.instance, request, client.ExecStreams{Stdout: &out, Stderr: io.Discard})
+	return out.String()
 }
 
 // noteMissingVariables is for the id of a replica from muster compose ps -q, whose variables docker exec would pass.

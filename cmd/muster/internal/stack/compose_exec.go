@@ -1,6 +1,8 @@
 package stack
 
 import (
+	"cmp"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -106,6 +108,7 @@ func execCommand(cc *composeCLI) *cobra.Command {
 		},
 	}
 	e.declare(c.Flags())
+	localpath.DeclareConsent(cc.CLI, c.Flags())
 	ignoreFlags(c.Flags(), "tty,t") // as Compose does
 	declareIndex(c.Flags(), &index)
 	c.Flags().BoolVar(&tools, "tools", false, "add the node's busybox at the end of PATH, for an image without a shell")
@@ -157,23 +160,27 @@ func (p *liveProject) describeLocalPaths(service string) (o localpath.Options) {
 		return o
 	}
 	o.Dir = p.files.Dir()
-	o.Mounted = []string{}
-	add := func(source string) {
+	o.Mounted = map[string]string{}
+	add := func(source, target string) {
 		if local, err := p.files.LocalPath(source); err == nil && source != "" {
-			o.Mounted = append(o.Mounted, local)
+			o.Mounted[target] = local
 		}
 	}
 	s := p.files.Project.AllServices()[service]
 	for _, m := range s.Volumes {
 		if m.Type == types.VolumeTypeBind && !filepath.IsAbs(m.Source) {
-			add(m.Source)
+			add(m.Source, path.Clean(m.Target))
 		}
 	}
 	for _, ref := range s.Configs {
-		add(p.files.Project.Configs[ref.Source].File)
+		add(p.files.Project.Configs[ref.Source].File, path.Join("/", cmp.Or(ref.Target, ref.Source)))
 	}
 	for _, ref := range s.Secrets {
-		add(p.files.Project.Secrets[ref.Source].File)
+		target := cmp.Or(ref.Target, ref.Source)
+		if !path.IsAbs(target) {
+			target = path.Join("/run/secrets", target)
+		}
+		add(p.files.Project.Secrets[ref.Source].File, target)
 	}
 	return o
 }

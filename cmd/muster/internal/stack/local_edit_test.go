@@ -1,6 +1,7 @@
 package stack_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -28,4 +29,72 @@ func TestComposeExec_NamesAnEditThatHasNotArrived(t *testing.T) {
 			c.muster(exit.OK, "compose restart db")
 		}
 	}
+}
+
+const mountsDumps = `services:
+  db:
+    image: stand-in
+    volumes: ["./backups:/backups", "./init.sql:/init.sql:ro", "./scripts:/srv/scripts:ro"]
+    x-muster: {stable_for: 0s, drain_for: 0s}
+-- backups/dump.sql --
+january
+-- backups/other.sql --
+january
+-- backups/tables/users.sql --
+january
+-- init.sql --
+a
+-- scripts/fix.sql --
+a
+-- scripts/other.sql --
+a
+`
+
+// A simulated node runs no command, so the test only looks for the refusal.
+func TestExec_RefusesACommandLineThatNamesAnUnsentFile(t *testing.T) {
+	c, _ := newClusterWithVolumes(t)
+	c.enter("shop", mountsDumps)
+	c.muster(exit.OK, "compose up -d")
+	c.sh(`sleep 0.02; touch backups/other.sql
+		for f in backups/dump.sql backups/tables/users.sql init.sql scripts/fix.sql; do echo november >$f; done`)
+
+	for command, wantFile := range map[string]string{
+		"compose exec db psql -f /backups/dump.sql":           "/backups/dump.sql",
+		"compose exec db psql -f/backups/dump.sql":            "/backups/dump.sql",
+		"compose exec db psql --file=/backups/dump.sql":       "/backups/dump.sql",
+		"compose exec db sh -c psql</backups/dump.sql":        "/backups/dump.sql",
+		"compose exec db sh -c cat</backups/d*.sql|psql":      "/backups/dump.sql",
+		"compose exec db sh -c cd /backups;psql<dump.sql":     "/backups/dump.sql",
+		"compose exec -w /backups db psql -f dump.sql":        "/backups/dump.sql",
+		"compose exec db pg_restore /backups/tables":          "/backups/tables/users.sql",
+		"compose exec db psql -f /init.sql":                   "/init.sql",
+		"compose exec db psql -f /srv/scripts/fix.sql":        "/srv/scripts/fix.sql",
+		"exec shop/db -- psql -f /backups/dump.sql":           "/backups/dump.sql",
+		"exec shop/db -- psql -f /srv/scripts/fix.sql":        "/srv/scripts/fix.sql",
+		"run shop/db -- psql -f /backups/../backups/dump.sql": "/backups/dump.sql",
+	} {
+		code := exit.ExecFailed
+		if strings.HasPrefix(command, "compose") { // it has the exit codes of Docker Compose
+			code = exit.Failure
+		}
+		c.muster(code, command, "needs --acknowledge FILE_NOT_SENT:"+wantFile, "muster compose restart db")
+	}
+	for _, command := range []string{
+		"compose exec db psql",
+		"compose exec db ls /backups",
+		"compose exec db psql -f /backups/other.sql",
+		"compose exec db psql -f /srv/scripts/other.sql",
+		"compose exec db psql -f /tmp/dump.sql",
+		"compose exec --acknowledge FILE_NOT_SENT db psql -f /backups/dump.sql",
+		"exec shop/db --acknowledge FILE_NOT_SENT:/init.sql -- psql -f /init.sql",
+	} {
+		_, said := c.try(command)
+		mentions(t, said, "FILE_NOT_SENT", false)
+		mentions(t, said, "note: the command sees a copy", true)
+	}
+	c.muster(exit.OK, "project show shop", "not version 2")
+
+	c.muster(exit.OK, "compose restart db")
+	_, said := c.try("compose exec db psql -f /backups/dump.sql -f /init.sql")
+	mentions(t, said, "lacks the local change", false)
 }

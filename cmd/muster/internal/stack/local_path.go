@@ -120,6 +120,11 @@ func (u *up) prepareFill(ctx context.Context, b *compose.Bind, c pathChoices) er
 	if err != nil {
 		return u.explainConflict(b, "nothing has changed", err)
 	}
+	if isAnswered := c.keep[b] || c.prune[b]; !isAnswered {
+		if err := u.refuseReplacedPath(b, fill); err != nil {
+			return err
+		}
+	}
 	fill.Source.KeepsData = o.KeepData
 	u.addFill(b, fill)
 	return nil

@@ -13,8 +13,32 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// warnOfReplacedPaths warns if a local path was deleted or replaced while its services were stopped, as instructions
-// do to start afresh or to restore a backup. The services keep the live data.
+// refuseReplacedPath returns CONFLICT if the user has deleted or restored a local path while its services were stopped,
+// as instructions do to start afresh or to return to a backup. The services would continue with the live data instead.
+//
+// Only the checkout that has deployed last can tell. The server then records the path anew, so up asks only once.
+func (u *up) refuseReplacedPath(b *compose.Bind, fill *volumefill.Plan) error {
+	before := u.rememberedPath(b)
+	isLastCheckout := before.Source != "" && u.base.Checkout.ID == u.checkout.ID
+	if !isLastCheckout || !u.startsAnew(b) || leavesPlace(b) {
+		return nil
+	}
+	var event, replacement string
+	switch {
+	case fill.LacksData() && before.ChangedAt != "":
+		event, replacement = "deleted or emptied", "starts without data, once the path exists and is empty"
+	case fill.WasRestored(before):
+		event, replacement = "replaced", "uses the local copy"
+	default:
+		return nil
+	}
+	return model.Errorf(model.Conflict, "nothing has changed: %s was %s since the last muster up, but the services "+
+		"would continue with the live data in the volume %s. --keep-data %[1]s keeps the live data; "+
+		"--replace-data %[1]s sets all of it aside, and %[4]s", b.Source, event, b.Volume, replacement)
+}
+
+// warnOfReplacedPaths warns of the paths that may have been deleted or restored, although refuseReplacedPath has no
+// proof of that. The services keep the live data.
 func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
 	u.omitLeftPlaces(plan)
 	if u.base.Status != model.ProjectRemoved && u.base.Source != u.input().Source {
@@ -22,7 +46,7 @@ func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
 	}
 	for _, b := range u.project.Binds {
 		fill := u.fills[b]
-		if fill == nil || !u.startsAnew(b) {
+		if fill == nil || fill.Source.KeepsData || !u.startsAnew(b) {
 			continue
 		}
 		w := model.Warning{Code: model.WarnDirectoryReplaced}

@@ -139,9 +139,15 @@ func (in *Request) NextCheckout(applied model.AppliedProject) *model.Checkout {
 		return &model.Checkout{Variables: last.Variables, Paths: last.Paths}
 	}
 	paths := map[string]model.CheckoutPath{}
-	for _, p := range slices.Concat(last.Paths, in.Checkout.Paths) {
+	for _, p := range last.Paths {
+		if last.ID != in.Checkout.ID { // the time says nothing about the files of this checkout
+			p.ChangedAt = ""
+		}
+		paths[p.Source] = p
+	}
+	for _, p := range in.Checkout.Paths {
 		if old := paths[p.Source]; p.Fingerprint == "" && old.Fingerprint != "" && !IsInPlace(in.Binds, p.Source) {
-			old.KeepsData = p.KeepsData
+			old.KeepsData, old.ChangedAt = p.KeepsData, p.ChangedAt
 			p = old
 		}
 		paths[p.Source] = p

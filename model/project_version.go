@@ -46,6 +46,9 @@ type AppliedProject struct {
 	// BrokenVersion is a broken version, until it or a later one gets another result; 0 for none. It is not part of the
 	// API.
 	BrokenVersion int `json:"brokenVersion,omitempty"`
+	// ReplacedHosts is empty unless the project serves its pinned domains in place of those in its file. For each
+	// pinned domain, it has the domain of the file that it replaces, or "". It is not part of the API.
+	ReplacedHosts Map `json:"replacedHosts,omitempty"`
 	// RemovedBaseline has the front pages that had to work when it was last removed. It is not part of the API.
 	RemovedBaseline map[string]WorkingPage `json:"removedBaseline,omitempty"`
 }

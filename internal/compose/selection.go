@@ -90,12 +90,13 @@ func (s *Selection) Input() model.ApplyProjectInput {
 	return in
 }
 
-// withoutSettings returns the hosts of a skipped service as far as the server needs them: to keep each one at its
-// present service meanwhile, and to hold the releases that may expect a restriction.
+// withoutSettings returns the hosts of a skipped service as far as the server needs them, to see whether the
+// request leaves out the move, the new name or the restriction of a domain.
 func withoutSettings(hosts []model.HostInput) (names []model.HostInput) {
 	for _, h := range hosts {
 		names = append(names, model.HostInput{
 			Host:         h.Host,
+			RedirectTo:   h.RedirectTo,
 			Logins:       h.Logins,
 			AllowFrom:    h.AllowFrom,
 			ForwardAuth:  h.ForwardAuth,

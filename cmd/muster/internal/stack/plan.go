@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -72,7 +73,7 @@ func (u *up) serviceRows(plan *model.ProjectPlan) (rows []row) {
 			if isOn(u.project.Files.Variable("COMPOSE_IGNORE_ORPHANS")) {
 				continue
 			}
-			text = "is no longer in the file; --remove-orphans removes it"
+			text = describeOrphan(a, "--remove-orphans")
 		}
 		rows = append(rows, row{mark, a.Name, text})
 		for _, detail := range append(describeChanges(a), describeNewHosts(a, s)...) {
@@ -162,7 +163,7 @@ func describeApp(a model.PlannedApp, s *compose.Service) (mark, text string) {
 	case a.Action == model.ActionRemove:
 		return "-", cmp.Or(a.Reason, "is removed")
 	case s == nil && a.Action == model.ActionOrphan:
-		return "?", "is no longer in the file; --prune removes it"
+		return "?", describeOrphan(a, "--prune")
 	case s == nil || a.Action == model.ActionKeep || a.Plan == nil:
 		return "=", cmp.Or(a.Reason, "unchanged")
 	case a.Action == model.ActionCreate:
@@ -176,6 +177,14 @@ func describeApp(a model.PlannedApp, s *compose.Service) (mark, text string) {
 		parts = append(parts, "stops first")
 	}
 	return "~", strings.TrimSuffix(strings.Join(parts, ", ")+": "+a.Reason, ": ")
+}
+
+// describeOrphan says how to remove a service that has left the file, and whether that service has failed.
+func describeOrphan(a model.PlannedApp, flag string) string {
+	if a.Reason != "" {
+		return "is no longer in the file, and " + a.Reason + "; " + flag + " removes it"
+	}
+	return "is no longer in the file; " + flag + " removes it"
 }
 
 func describeNewApp(plan *model.AppPlan, s *compose.Service) string {
@@ -192,13 +201,13 @@ func describeNewApp(plan *model.AppPlan, s *compose.Service) string {
 	for _, m := range s.App.Runtime.Ports {
 		ports = append(ports, s.Hide("ports", m.String()))
 	}
-	for _, h := range s.ServedHosts() {
-		hosts = append(hosts, s.Hide("hosts", h.Host))
+	for _, h := range plan.NewHosts { // the server adds the hosts that it remembers, and may replace those of the file
+		hosts = append(hosts, h.Host)
 	}
-	for _, c := range plan.Changes { // the server adds the hosts that it remembers
+	for _, c := range plan.Changes { // NewHosts lacks the redirects
 		name, _, _ := strings.Cut(c.To, " ")
-		given := slices.ContainsFunc(s.ServedHosts(), func(h model.HostInput) bool { return h.Host == name })
-		if c.Field == "host" && strings.HasSuffix(c.To, "pinned)") && !given {
+		isPlanned := c.Field == "host" && !strings.HasPrefix(name, "(") // a hidden value is in brackets
+		if isPlanned && !strings.Contains(c.To, routing.WithheldFor) && !slices.Contains(hosts, name) {
 			hosts = append(hosts, name)
 		}
 	}

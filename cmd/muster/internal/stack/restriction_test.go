@@ -56,9 +56,9 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 		},
 		"up-without-the-new-service-of-a-domain": {
 			{hosted("web", "SITE, "+admin), "up", exit.OK, ""},
-			{hosted("web", "") + hosted("proxy", "SITE, "+admin), "up web", exit.OK, ""},
+			{hosted("web", "") + hosted("proxy", "SITE, "+admin), "up web", exit.Conflict, "run muster up for all services"},
 			{"", show, exit.OK, "SITE/admin|logins=ann"},
-			{hosted("site", "") + hosted("proxy", "SITE, "+admin), "up site --prune", exit.OK, ""},
+			{hosted("site", "") + hosted("proxy", "SITE, "+admin), "up site --prune", exit.Conflict, "the file moves SITE"},
 			{"", show, exit.OK, "SITE/admin|logins=ann"},
 		},
 		"withheld-path": {

@@ -85,6 +85,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if t.Restart != nil {
 		return t, t.narrowToRestart(r.core.View())
 	}
+	if err := t.replaceFileHosts(r.core.View()); err != nil {
+		return nil, err
+	}
 	return t, t.prepareHosts(r.core.View())
 }
 

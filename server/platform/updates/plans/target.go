@@ -27,6 +27,7 @@ type Target struct {
 	assumedImages []*model.Image  // of a plan
 	warnings      []model.Warning // that are found before the commit
 	movedHosts    []string        // see continueMoves
+	replacedHosts model.Map       // see replaceFileHosts
 	inheritance   string          // what it would get from a removed project, if that needs consent
 
 	commit    *model.GitCommit        // may be nil
@@ -58,8 +59,6 @@ type member struct {
 	image    *model.Image   // in place of the one that it names; may be nil
 	// avoidsImage says that image is the app's present one, because the named one has failed or was rolled back.
 	avoidsImage bool
-	// keptHost is a host that the file gives to a skipped app, and that this one keeps meanwhile.
-	keptHost string
 }
 
 // qualify adds the app to an error about its settings.

@@ -112,10 +112,12 @@ func (s *Store) ChangesBefore(
 }
 
 // searchedText is the SQL expression for the text in which a search looks. Besides the stored values, it has the words
-// with which the console shows them, such as "rolled back" for ROLLED_BACK, and "failing" for a CRITICAL check.
+// with which the console shows them, such as "rolled back" for ROLLED_BACK, and "failing" for a CRITICAL check. The
+// console also shows the causes of a problem that begins.
 const searchedText = `concat_ws(' ',
 	replace(kind, '_', ' '), coalesce(object ->> 'name', object ->> 'id'), object_id, status, reason, actor,
 	replace(previous_status || ' ' || status, '_', ' '),
+	iif(kind = 'PROBLEM' AND NOT deleted, object ->> 'because', ''),
 	iif(deleted, iif(kind = 'PROBLEM', 'resolved', 'deleted'), ''),
 	iif(instr(reason, 'CRITICAL') OR object ->> 'health' = 'UNHEALTHY', 'failing', ''))`
 

@@ -1,6 +1,7 @@
 package previews_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
@@ -23,6 +24,40 @@ func TestDescribe_NamesWhatGoesWithAnApp(t *testing.T) {
 			"these replicas are deleted: web-1",
 			"these domains are removed: shop.internal",
 			"these jobs are deleted with their history: shop/tidy",
+		}, got)
+	})
+}
+
+func TestDescribe_NamesDowntimeAndDependents(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fixture.ShopFile("db @shop.data", "web db:STARTED"))
+		for _, c := range []struct{ mutation, app, want string }{
+			{"restartApp", "shop/db", "the app shop/db answers no requests meanwhile"},
+			{"stopApp", "shop/db", "these apps depend on it: shop/web"},
+			{"removeApp", "shop/db", "these apps depend on it: shop/web"},
+		} {
+			got, err := s.Previews.Describe(fixture.Ctx, c.mutation, map[string]any{"id": c.app})
+
+			fixture.NoError(t, err)
+			if !slices.Contains(got, c.want) {
+				t.Errorf("%s of %s is described as %q, want the sentence %q", c.mutation, c.app, got, c.want)
+			}
+		}
+	})
+}
+
+func TestDescribe_ARestartWithASurgeHasNoDowntime(t *testing.T) {
+	t.Parallel()
+	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
+		f.Runs(fixture.WebApp(1))
+
+		got, err := f.Previews.Describe(fixture.Ctx, "restartApp", map[string]any{"id": "web"})
+
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the sentences", []string{
+			"the replicas of web are replaced by identical ones, as in a rollout",
+			"it runs: web-1",
 		}, got)
 	})
 }
@@ -65,6 +100,7 @@ func TestDescribe_NamesTheVolumesOfANode(t *testing.T) {
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the losses", []string{
 			"these instances are lost: web-1",
+			"the node is removed at once, because these replicas cannot move: web-1",
 			"the cluster loses the data in these volumes: data",
 		}, got[1:])
 	})

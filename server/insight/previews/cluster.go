@@ -90,18 +90,26 @@ func describeNodeRemoval(ctx context.Context, r request) (sentences, error) {
 		return nil, err
 	}
 	var movable []model.InstanceID
+	var stuck []string
 	if r.MoveReplicas && node.Status == model.Healthy {
 		moves, err := r.apps.PlanDrain(ctx, r.ID)
 		if err != nil {
 			return nil, err
 		}
 		for _, move := range moves {
+			instance := r.v.Instance(move.Instance)
 			if move.Action != model.MoveStay {
 				movable = append(movable, move.Instance)
+			} else if instance != nil && base.ReplicaIn(r.v, instance) != nil {
+				stuck = append(stuck, effects.InstanceName(instance))
 			}
 		}
 	}
+	if len(stuck) > 0 {
+		movable = nil // the node can only be removed at once
+	}
 	return effects.RemoveNode(r.v, node, movable).
+		Naming("the node is removed at once, because these replicas cannot move", stuck).
 		Naming("the cluster loses the data in these volumes", volumes.HeldOn(r.v, node)), nil
 }
 

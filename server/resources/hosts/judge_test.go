@@ -109,6 +109,25 @@ func TestJudge_ANewPasswordBesideAForwardedPort(t *testing.T) {
 	})
 }
 
+func TestJudge_APortOfNodesThatPublishAtLoopbackIsNoBypass(t *testing.T) {
+	t.Parallel()
+	fixture.WithCluster(t, nil, func(t *testing.T, f *fixture.Cluster) {
+		node := fixture.NodeInput("n1", 64, 8192)
+		node.Features = append(model.Features(), model.IngressFeature(80, 443), model.PublishFeature("127.0.0.1"))
+		fixture.NoError(t, fixture.ErrOf(f.NodeSync.RegisterNode(fixture.Ctx, node)))
+		in := webWithPort("", false)
+		in.Hosts = []model.HostInput{withLogin("a.localhost")}
+
+		deployment := f.MustDeploy(in)
+
+		for _, warning := range deployment.Warnings {
+			if strings.Contains(warning.Message, "is also forwarded") {
+				t.Errorf("the deployment warns of a bypass: %s", warning.Message)
+			}
+		}
+	})
+}
+
 func TestJudge_ARollbackOpensNoPortThatWasClosedSince(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -250,3 +250,19 @@ func TestScope_OfSomeNodesMovesAndRestoresNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreVolume_NamesTheJobThatUsesTheVolume(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		s.Must(s.Backups.SetVolumeBackupKey(fixture.Ctx, "", false))
+		s.Up(fixture.ShopFile("web @shop.data"))
+		s.BackUpRows("saved")
+		s.SetJob(fixture.TidyJob(""))
+		s.RunJob()
+		s.Advance(5 * time.Second)
+
+		_, _, err := s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", StopApps: true})
+
+		fixture.WantText(t, err, "the job shop/tidy")
+	})
+}

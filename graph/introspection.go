@@ -55,7 +55,7 @@ func describeRoles(schema *ast.Schema, rules deployerRules) {
 
 func rolesText(requires model.Access, admitsDeployer bool) string {
 	if requires == model.ForJoining {
-		return "**Roles:** none; it needs a join token"
+		return "Roles: none; it needs a join token"
 	}
 	var roles []string
 	for _, role := range []model.Role{model.NodeAgent, model.Registrar, model.Viewer, model.Operator, model.Admin} {
@@ -66,5 +66,5 @@ func rolesText(requires model.Access, admitsDeployer bool) string {
 	if admitsDeployer {
 		roles = append(roles, "DEPLOYER for its project")
 	}
-	return "**Roles:** " + strings.Join(roles, ", ")
+	return "Roles: " + strings.Join(roles, ", ")
 }

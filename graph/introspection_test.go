@@ -43,9 +43,9 @@ func TestIntrospection_NamesTheRolesOfOperations(t *testing.T) {
 			names := jsonValuesAt(t, data, "__schema.root.fields.name")
 			descriptions := jsonValuesAt(t, data, "__schema.root.fields.description")
 			for index, name := range names {
-				wantEqual(t, "the lists of roles for "+name, 1, strings.Count(descriptions[index], "**Roles:**"))
+				wantEqual(t, "the lists of roles for "+name, 1, strings.Count(descriptions[index], "Roles:"))
 			}
-			_, roles, _ := strings.Cut(descriptions[slices.Index(names, test.example)], "**Roles:** ")
+			_, roles, _ := strings.Cut(descriptions[slices.Index(names, test.example)], "Roles: ")
 			wantEqual(t, "the roles of "+test.example, test.wantRoles, roles)
 		})
 	}

@@ -38,17 +38,10 @@ func TestPlayground_ListsEvents(t *testing.T) {
 	do(t, ctx, chromedp.Click(events+" button"), shows(events, "4 events · ended"))
 	do(t, ctx, chromedp.Click(execute), shows(events, "4 events · listening"), shows(events+" li:last-child", "SYNCED"))
 
-	// The subscription goes on while the query builder writes a query in another tab.
-	noList := holds(`!document.querySelector("` + events + `")`)
-	do(t, ctx, chromedp.Click(`[aria-label="Show Query Builder"]`), chromedp.Click(".graphiql-tab-add"), noList)
+	// The subscription goes on while a query runs in another tab.
+	do(t, ctx, openTab("Find"), holds(`!document.querySelector("`+events+`")`))
 	site.register("", "meanwhile")
-	const builder = ".graphiql-query-builder"
-	do(t, ctx, shows(builder, "more fields"), chromedp.Click(`[aria-label="Filter fields"]`), chromedp.KeyEvent("serverInfo"),
-		shows(builder, "serverInfo"), chromedp.Click(`[aria-label="Expand serverInfo"]`),
-		shows(builder, "epoch"), chromedp.Click(`[aria-label="Toggle epoch"]`),
-		shows(".graphiql-query-editor", "epoch"), tabHas("epoch"),
-		chromedp.Click(execute), shows(".graphiql-response", `"epoch": "`))
-	screenshot(t, ctx, "query-builder")
+	do(t, ctx, chromedp.Click(execute), shows(".graphiql-response", `"registrations"`))
 	do(t, ctx, openTab("Watch"), shows(events, "5 events · listening"), shows(events+" li:last-child", "meanwhile"))
 }
 

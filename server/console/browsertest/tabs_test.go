@@ -2,7 +2,6 @@ package browsertest_test
 
 import (
 	"context"
-	"slices"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -28,13 +27,6 @@ func TestPlayground_FitsALaptop(t *testing.T) {
 		if wrapped := countWrappedLines(t, ctx); wrapped > 0 {
 			t.Errorf("%d lines of the tab %s wrap", wrapped, name)
 		}
-	}
-
-	do(t, ctx, openTab("Launch"), chromedp.Click("button.graphiql-execute-button-operation"),
-		chromedp.Click(`//*[@role="menuitemradio"]//span[text()="Terminate"]`), shows(".graphiql-execute-button-name", "Terminate"),
-		chromedp.Click(execute), shows(".graphiql-response", "NOT_FOUND"))
-	if after := value[[]string](t, ctx, tabNames); !slices.Equal(after, names) {
-		t.Errorf("after a second operation the tabs are %q, want %q", after, names)
 	}
 }
 

@@ -12,36 +12,19 @@ import { build } from 'esbuild';
 const here = import.meta.dirname;
 const out = resolve(process.argv[2] ?? join(here, '../assets'));
 
-// rewrite returns a plugin that replaces a text or a pattern in files of GraphiQL, for a change that GraphiQL has no
-// setting for. The build fails if a file lacks the text. imports is added to each of these files.
-function rewrite(name, filter, text, replacement, imports = '') {
+// rewrite returns a plugin that replaces a text in files of GraphiQL. The build fails if a file lacks the text. Use it
+// only for what screen readers need: all else is done with GraphiQL's options, its plugins and CSS.
+function rewrite(name, filter, text, replacement) {
   const load = ({ path }) => {
     const source = readFileSync(path, 'utf8');
-    const changed = source.replace(text, () => replacement);
-    if (changed === source) throw new Error(`${path} lacks the text that ${name} replaces: ${text}`);
-    return { contents: imports + changed, loader: 'default' };
+    if (!source.includes(text)) throw new Error(`${path} lacks the text that ${name} replaces: ${text}`);
+    return { contents: source.replace(text, replacement), loader: 'default' };
   };
   return { name, setup: (bundler) => bundler.onLoad({ filter }, load) };
 }
 
-// GraphiQL names a tab after the operation that ran last. The comments in the tabs refer to their names, so each keeps
-// that of its first operation.
-const keepTabNames = rewrite(
-  'keep-tab-names',
-  /@graphiql\/react\/dist\/utility\/tabs\.js$/,
-  'title: newTab.operationName || ',
-  'title: ',
-);
-
-const linkCoreTypes = rewrite(
-  'link-core-types',
-  /@graphiql\/plugin-doc-explorer\/dist\/components\/doc-explorer\.js$/,
-  '"./schema-documentation.js"',
-  JSON.stringify(join(here, 'docs.tsx')),
-);
-
 // The editor is the main part of a page, or lies in a frame of the console. In both places, its bars must not be the
-// banner and the footer of the whole page for screen readers.
+// banner of the whole page for screen readers.
 const noBanner = rewrite(
   'no-banner',
   /@graphiql\/react\/dist\/components\/top-bar\/index\.js$/,
@@ -53,40 +36,6 @@ const noPaneBanners = rewrite(
   /@graphiql\/react\/dist\/components\/(panel-header|response-editor\/response-header)\/index\.js$/,
   'jsxs("header"',
   'jsxs("div"',
-);
-const noFooter = rewrite(
-  'no-footer',
-  /@graphiql\/react\/dist\/components\/status-bar\/index\.js$/,
-  'role: "contentinfo"',
-  'role: "none"',
-);
-
-// The descriptions of the schema are Markdown, which these parts of the documentation would show as plain text.
-const renderMarkdown = rewrite(
-  'render-markdown',
-  /@graphiql\/plugin-doc-explorer\/dist\/components\/(arguments-list|field-card|fields-list|type-card)\.js$/,
-  /jsx\("(p|div)", \{(?=\s+className: "[\w-]+-desc)/,
-  'jsx(MarkdownContent, { type: "description",',
-  'import { MarkdownContent } from "@graphiql/react";',
-);
-
-// The tabs explain themselves in comments, which have too little contrast in GraphiQL's dark theme.
-const readableComments = rewrite(
-  'readable-comments',
-  /@graphiql\/react\/dist\/constants\.js$/,
-  'theme === "light" ? t.fgMuted : t.fgDisabled',
-  't.fgMuted',
-);
-
-// The playground does not offer collections. As a default plugin, they would still add 500 kB to the bundle.
-const noCollections = rewrite('no-collections', /graphiql\/dist\/GraphiQL\.js$/, /,\s+COLLECTIONS_PLUGIN\n/, '');
-
-// GraphiQL's styles embed the font of Monaco's icons, which Monaco also brings as codicon.ttf.
-const oneIconFont = rewrite(
-  'one-icon-font',
-  /\/graphiql\/dist\/style\.css$/,
-  /@font-face\{font-family:codicon;[^}]*\}/,
-  '',
 );
 
 const result = await build({
@@ -110,17 +59,11 @@ const result = await build({
   assetNames: '[name]',
   loader: { '.ttf': 'file', '.woff2': 'file', '.graphql': 'text' },
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [
-    keepTabNames,
-    linkCoreTypes,
-    noBanner,
-    noPaneBanners,
-    noFooter,
-    renderMarkdown,
-    readableComments,
-    noCollections,
-    oneIconFont,
-  ],
+  alias: {
+    '@graphiql/plugin-collections': './unused_plugins.ts',
+    '@graphiql/plugin-query-builder': './unused_plugins.ts',
+  },
+  plugins: [noBanner, noPaneBanners],
   legalComments: 'none',
   logLevel: 'warning',
 });

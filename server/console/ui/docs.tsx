@@ -1,6 +1,5 @@
-// build.mjs puts this file in the place of the first page of GraphiQL's documentation pane.
-import { SchemaDocumentation as Original, TypeLink } from '@graphiql/plugin-doc-explorer';
-import { MarkdownContent } from '@graphiql/react';
+import { DocExplorer, SchemaDocumentation, SearchRow, TypeLink, useDocExplorer } from '@graphiql/plugin-doc-explorer';
+import { DocsIcon, type GraphiQLPlugin, MarkdownContent, PanelHeader, useGraphiQL } from '@graphiql/react';
 import type { GraphQLSchema } from 'graphql';
 import type { ReactNode } from 'react';
 
@@ -12,9 +11,9 @@ const coreTypes = [
   ['HealthChange', 'HealthFilter'],
 ];
 
-// SchemaDocumentation adds links to the core's types, which are hard to find in the alphabetical list of all types.
+// FirstPage adds links to the core's types, which are hard to find in the alphabetical list of all types.
 // It also adds the schema's description, which GraphiQL leaves out.
-export function SchemaDocumentation({ schema }: { schema: GraphQLSchema }): ReactNode {
+function FirstPage({ schema }: { schema: GraphQLSchema }): ReactNode {
   const link = (name: string): ReactNode => {
     const type = schema.getType(name);
     return type && <TypeLink key={name} type={type} />;
@@ -30,7 +29,25 @@ export function SchemaDocumentation({ schema }: { schema: GraphQLSchema }): Reac
       <MarkdownContent type="description" className="muster-description">
         {schema.description ?? ''}
       </MarkdownContent>
-      <Original schema={schema} />
+      <SchemaDocumentation schema={schema} />
     </>
   );
 }
+
+function Docs(): ReactNode {
+  const schema = useGraphiQL((state) => state.schema);
+  const isAtStart = useDocExplorer().length === 1;
+  if (!schema || !isAtStart) return <DocExplorer />;
+  return (
+    <section className="graphiql-doc-explorer graphiql-side-panel-content" aria-label="Documentation Explorer">
+      <PanelHeader title="Schema Explorer" />
+      <SearchRow />
+      <div className="graphiql-doc-explorer-content">
+        <FirstPage schema={schema} />
+      </div>
+    </section>
+  );
+}
+
+// docsPlugin is GraphiQL's documentation with another first page. It needs a DocExplorerStore in the editor.
+export const docsPlugin: GraphiQLPlugin = { title: 'Documentation Explorer', icon: DocsIcon, content: Docs };

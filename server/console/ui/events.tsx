@@ -34,7 +34,7 @@ const Row = memo(function Row({ event: { at, result } }: { event: Received }): R
   );
 });
 
-// EventList shows the subscription of the open tab in place of the result.
+// EventList shows the subscription of the open tab in place of the result, while the run button names it.
 export function EventList({ subscriptions }: { subscriptions: Subscriptions }): ReactNode {
   const tabs = useGraphiQL((state) => state.tabs);
   const tab = useGraphiQL((state) => state.tabs[state.activeTabIndex]);
@@ -44,7 +44,8 @@ export function EventList({ subscriptions }: { subscriptions: Subscriptions }): 
     subscriptions.setTabs(id, open);
   }, [subscriptions, id, tabs]);
   const subscription = useSyncExternalStore(subscriptions.onChange, () => subscriptions.of(id));
-  if (!subscription) return null;
+  const chosen = useGraphiQL((state) => state.operationName);
+  if (!subscription || (chosen && chosen !== subscription.operation)) return null;
   const { events, listening, errors } = subscription;
   const count = events.at(-1)?.number ?? 0;
   return (

@@ -1,17 +1,23 @@
 import { api, headersOf, reasonOf, type Session, socketOf } from './session';
 import { Fragment, type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
 import { createRoot } from 'react-dom/client';
-import { GraphiQL, HISTORY_PLUGIN, QUERY_BUILDER_PLUGIN } from 'graphiql';
+import { GraphiQL } from 'graphiql';
+import { DocExplorerStore } from '@graphiql/plugin-doc-explorer';
+import { HistoryStore } from '@graphiql/plugin-history';
 import { createTransport, type Transport } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
-import { EditorFocus } from './editor_focus';
+import { Answer, Answers } from './answers';
+import { docsPlugin } from './docs';
+import { EditorCursor, EditorFocus } from './editor_focus';
 import { EditorOptions } from './editor_options';
 import { EventList } from './events';
 import { type Entry, Gate } from './gate';
 import { HealthList } from './health';
 import { forbidden } from './health_stream';
+import { historyPlugin } from './history';
 import { Subscriptions } from './subscriptions';
+import { openWorkspace } from './workspace';
 import look from './tabs/look.graphql';
 import launch from './tabs/launch.graphql';
 import register from './tabs/register.graphql';
@@ -56,6 +62,7 @@ function explained(client: Client): Client {
 interface Connection {
   transport: Transport;
   subscriptions: Subscriptions;
+  answers: Answers;
   close: () => void;
 }
 
@@ -78,6 +85,7 @@ function connect(session: Session, ended: Entry['onEnd']): Connection {
     url: api.href,
     headers,
     supportedMethods: ['POST'], // otherwise GraphiQL asks the server with OPTIONS
+    enableIncrementalDelivery: false,
     subscriptionClient: subscriptions.editorClient(),
     fetch: async (url, init) => {
       const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
@@ -85,13 +93,22 @@ function connect(session: Session, ended: Entry['onEnd']): Connection {
       return response;
     },
   });
-  const send: Transport['send'] = (request) => {
-    if (request.operationName !== 'IntrospectionQuery') subscriptions.discard(); // the result replaces the list
-    return http.send(request);
+  const answers = new Answers();
+  // The request is sent without its signal, because the end of a connection would not undo a mutation.
+  const send: Transport['send'] = ({ signal, ...request }) => {
+    const isOfUser = signal !== undefined; // GraphiQL asks for the schema without one
+    if (!isOfUser) return http.send(request);
+    subscriptions.discard(); // the result replaces the list
+    const response = http.send(request);
+    if (response instanceof Promise) void answers.follow(request.operationName, response, signal);
+    else answers.set({ stage: 'cleared' });
+    return response;
   };
   const transport = { url: http.url, method: http.method, supportedMethods: http.supportedMethods, send };
-  return { transport, subscriptions, close: () => void wsClient.dispose() };
+  return { transport, subscriptions, answers, close: () => void wsClient.dispose() };
 }
+
+const serverPort = api.port || (api.protocol === 'https:' ? '443' : '80');
 
 const tabs = [
   { query: look },
@@ -100,12 +117,12 @@ const tabs = [
   { query: register },
   { query: report },
   { query: find },
-  { query: external },
+  { query: external.replace('port: 9000', `port: ${serverPort}`) },
   { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
   { query: history },
 ];
 
-const plugins = [QUERY_BUILDER_PLUGIN, HISTORY_PLUGIN];
+const plugins = [historyPlugin];
 
 // The console shows this page in a frame, and may hand it an operation.
 const framed = parent !== window;
@@ -162,6 +179,7 @@ function Editor(entry: Entry): ReactNode {
   const { session, onEnd } = entry;
   const connection = useMemo(() => connect(session, onEnd), [session, onEnd]);
   useEffect(() => connection.close, [connection]);
+  const storage = useMemo(() => openWorkspace(session.keyId), [session]);
   const theme = useSyncExternalStore(onTheme, consoleTheme);
   return (
     <GraphiQL
@@ -172,6 +190,8 @@ function Editor(entry: Entry): ReactNode {
       initialQuery={handed.query}
       initialVariables={handed.variables}
       plugins={plugins}
+      referencePlugin={docsPlugin}
+      storage={storage}
       forcedTheme={theme}
       defaultEditorToolsVisibility="variables"
       isHeadersEditorEnabled={false}
@@ -180,7 +200,11 @@ function Editor(entry: Entry): ReactNode {
     >
       <GraphiQL.Footer>
         <EventList subscriptions={connection.subscriptions} />
+        <Answer answers={connection.answers} />
       </GraphiQL.Footer>
+      <DocExplorerStore>{null}</DocExplorerStore>
+      <HistoryStore>{null}</HistoryStore>
+      <EditorCursor />
       <EditorOptions />
       <EditorFocus atStart={!framed || handed.query !== undefined} />
     </GraphiQL>

@@ -1,5 +1,7 @@
 // Who is signed in. The key is in sessionStorage, or in localStorage for a user who has chosen to stay signed in. It is
 // never in the address or in a log.
+import { deleteWorkspace } from './workspace';
+
 const place = 'muster:key';
 
 // All scripts are one folder below the root of the server, which may have a path prefix.
@@ -24,6 +26,7 @@ function leaveServer(failed: URL): void {
 
 export interface Session {
   key: string; // empty: the server asks for none
+  keyId: string; // of the access key that has signed in
   name: string;
   role: string;
   nodes: string[]; // the scope; empty: the whole cluster
@@ -119,6 +122,7 @@ export async function socketOf(path: string, key: string): Promise<string> {
 }
 
 interface Whoami {
+  id: string;
   name: string;
   role: string;
   parent: string;
@@ -133,7 +137,7 @@ const longFrom = 13 * 3600_000; // an ordinary session has 12 hours
 // whoIs returns the session of a key. No key is enough for a server that asks for none.
 async function whoIs(key: string): Promise<Session> {
   const query =
-    '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes project } } deployerOperations }';
+    '{ whoami { id name role parent createdBy createdAt expiresAt scope { nodes project } } deployerOperations }';
   const { whoami, deployerOperations } = await ask<{ whoami: Whoami | null; deployerOperations: string[] }>(key, query);
   if (whoami) {
     const name = whoami.parent ? whoami.createdBy : whoami.name;
@@ -141,10 +145,11 @@ async function whoIs(key: string): Promise<Session> {
     const long = temporary && Date.parse(whoami.expiresAt ?? '') - Date.parse(whoami.createdAt) > longFrom;
     const { nodes, project } = whoami.scope;
     const deployer = project ? { project, operations: deployerOperations } : undefined;
-    return { key, name, role: whoami.role, nodes, deployer, until: whoami.expiresAt, temporary, long };
+    const keyId = whoami.parent || whoami.id;
+    return { key, keyId, name, role: whoami.role, nodes, deployer, until: whoami.expiresAt, temporary, long };
   }
   forget(key);
-  return { key: '', name: '', role: 'ADMIN', nodes: [], until: null, temporary: false, long: false };
+  return { key: '', keyId: '', name: '', role: 'ADMIN', nodes: [], until: null, temporary: false, long: false };
 }
 
 // redeem exchanges a code for a session, and makes it that of this tab.
@@ -217,6 +222,7 @@ export function forget(key: string): void {
 export async function signOut({ key }: Session): Promise<string> {
   const keys = [...new Set([key, localStorage.getItem(lastingPlace) ?? key])];
   keys.forEach(forget);
+  deleteWorkspace();
   return (await Promise.all(keys.map(end))).find(Boolean) ?? '';
 }
 

@@ -11,6 +11,7 @@ export interface Received {
 }
 
 export interface Subscription {
+  operation?: string | null; // its name
   events: Received[];
   listening: boolean;
   errors?: unknown; // what has ended it
@@ -83,7 +84,7 @@ export class Subscriptions {
 
   private start(payload: SubscribePayload): void {
     this.discard();
-    const run: Run = { state: { events: [], listening: true } };
+    const run: Run = { state: { operation: payload.operationName, events: [], listening: true } };
     const update = (change: Partial<Subscription>): void => {
       run.state = { ...run.state, ...change };
       this.notify();
@@ -106,6 +107,9 @@ export class Subscriptions {
   }
 
   private notify(): void {
+    // The console tells its user when it closes a frame that has a subscription.
+    const isListening = [...this.byTab.values()].some(({ state }) => state.listening);
+    frameElement?.toggleAttribute('data-listening', isListening);
     for (const listener of this.listeners) listener();
   }
 }

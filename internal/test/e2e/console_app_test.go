@@ -156,7 +156,7 @@ func (c *consoleSite) editShop(b *tab) {
 	b.paste("memLimitMb", "100")
 
 	c.mustCLI("deploy", "shop/web", "--replicas", "0", "--memory", "200M", "--env", "THEIRS=1", "--publish", "8082")
-	b.shows(".settings-conflict", "changed this to: 200")
+	b.shows(".settings-conflict", "“Memory in MiB” to 200")
 	b.activate("Show the plan")
 	b.shows(".settings .error", "choose which change stays")
 	b.activate("Keep mine", "Show the plan")

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -102,6 +101,13 @@ func editingDialogs() []editingDialog {
 			want: settings{"projectFollowing.schedule": "0 5 1 1 *"},
 		},
 		{
+			component: "NodeLabelsDialog", page: "nodes/light1", buttons: []string{"Labels"},
+			object: `node(id: "light1") { labels }`,
+			theirs: `labelNode(input: {id: "light1", set: {zone: "b"}})`,
+			field:  "Value of the label", value: "8",
+			want: settings{"node.labels.rack": "8"},
+		},
+		{
 			component: "MountsDialog", page: "instances/i-1", buttons: []string{"More actions", "Volumes"},
 			object: editedInstance,
 			theirs: `updateInstance(input: {id: "box", volumes: [{name: "data", path: "/srv"}]})`,
@@ -152,10 +158,7 @@ type editPages struct {
 
 // A dialog changes only what the user has changed, also if somebody else changes the object while the dialog is open.
 func TestConsole_Edits(t *testing.T) {
-	site := &appSite{newHostServerFor(t, 1, "--default-registry", "none", "--acme-directory", "none")}
-	site.startLight()
-	site.joined()
-	c := editPages{withConsole(site), newBrowser(t)}
+	c := newEditPages(t)
 	c.mustCLI("instance", "launch", "--name", "box", "--type", "NANO", "--wait", "--", "sh", "-c", waits)
 	c.mustCLI("instance", "stop", "box", "--wait")
 	c.mutate(`registerService(input: {name: "shop", address: "127.0.0.1", port: 1,
@@ -164,6 +167,7 @@ func TestConsole_Edits(t *testing.T) {
 	c.mutate(`deployApp(input: {name: "web", replicas: 0, command: ["sleep", "1d"], port: 80,
 		hosts: [{host: "a.internal", logins: ["ann:a"]}, {host: "gone.internal", logins: ["ann:a"]}]})`)
 	c.mutate(`setConsoleHost(input: {name: "ops.internal"})`)
+	c.mutate(`labelNode(input: {id: "light1", set: {rack: "7"}})`)
 	c.mutate(`createJob(input: {job: {` + reportJob + `}})`)
 	c.mutate(`addAlertTarget(input: {name: "hook", url: "http://127.0.0.1:1/a", after: "1h"})`)
 	registry := resourcePages{consoleSite: c.consoleSite}.startRegistry() // only an image with a tag can be followed
@@ -172,8 +176,6 @@ func TestConsole_Edits(t *testing.T) {
 	c.mutate(`applyProject(input: {name: "blog", apps: [{app: {name: "page", replicas: 0, image: "` + registry + `/tool:1",
 		skipImageCheck: true}}]})`)
 	c.mutate(`followProject(input: {name: "blog", schedule: "0 4 1 1 *"})`)
-	c.b.do(chromedp.Navigate(c.link()))
-	c.b.await(`document.querySelector("nav")`)
 
 	for _, dialog := range editingDialogs() {
 		c.step(dialog.component, c.b, func(t *testing.T) {
@@ -283,11 +285,7 @@ func (c editPages) loseARace(*testing.T) {
 	c.open("jobs/report")
 	c.b.press("Edit report")
 	c.b.fill("Schedule", "0 0 2 1 *")
-	evaluate[bool](c.b, `{ const send = fetch;
-		window.fetch = async (url, request) => {
-			if (request?.body?.includes?.("createJob")) await new Promise(go => { window.fetch = send; window.release = go });
-			return send(url, request);
-		}; true }`)
+	c.b.holdNextRequest("createJob")
 	c.b.press("Save")
 	c.b.await(`window.release`)
 	c.mutate(`createJob(input: {job: {` + reportJob + `, schedule: "0 0 1 1 *", retries: 5}, replace: true})`)
@@ -372,6 +370,11 @@ func (c editPages) typeCommands(t *testing.T) {
 		"echo a && false":   {"/bin/sh", "-c", "echo a && false"},
 		"echo a\nfalse":     {"/bin/sh", "-c", "echo a\nfalse"},
 		`echo "$HOME"`:      {"/bin/sh", "-c", `echo "$HOME"`},
+		"MODE=full env":     {"/bin/sh", "-c", "MODE=full env"},
+		"ls ~":              {"/bin/sh", "-c", "ls ~"},
+		"ls a?":             {"/bin/sh", "-c", "ls a?"},
+		"true # don't":      {"/bin/sh", "-c", "true # don't"},
+		"env MODE=größe":    {"env", "MODE=größe"},
 		`echo 'a && $b' \;`: {"echo", "a && $b", ";"},
 	} {
 		c.open("jobs/report")

@@ -218,7 +218,11 @@ func (c *consoleSite) useNodes(b *tab) {
 
 	second := c.light[1]
 	second.stop()
+	b.press("Nodes")
+	b.section("Removed")
+	b.inspect("removed-nodes")
 	b.confirm("Forget light2", "with a new token", "Forget")
+	b.visit("nodes/light2")
 	second.join = line[len(line)-1]
 	second.start(c.t, "muster")
 	b.shows(state("Healthy"))

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
@@ -113,12 +112,11 @@ func (s servicePages) edit() {
 func (s servicePages) label() {
 	b := s.b
 	b.press("Edit shop")
-	b.shows(".modal summary", "More settings")
-	evaluate[bool](b, `document.querySelector(".modal details:has([name=labels])").open = true`)
-	b.fill("Labels", "team=shop"+kb.Enter+"rack=7")
+	b.addLabel(0, "team", "shop")
+	b.addLabel(1, "rack", "7")
 	b.shoot("labels-form")
 	b.press("Save")
-	b.shows("main", "rack=7, team=shop")
+	b.shows("main", "rack=7", "team=shop")
 	b.shoot("labels")
 	if listed := s.muster("service", "list", "--label", "team=shop"); !strings.Contains(listed, "shop") {
 		s.t.Errorf("the selector team=shop lists %q, want the service shop", listed)

@@ -1,10 +1,10 @@
 // Writes console/operations.ts from the .graphql files below console and the schema: the types of each operation, its
-// text, the role that it needs, and for a query that the type State can answer, its text for the past. It also
-// lists the mutations that take a requestId.
+// text, the role that it needs, the durations among its variables, and for a query that the type State can answer, its
+// text for the past. It also lists the mutations that take a requestId.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { codegen } from '@graphql-codegen/core';
 import * as operationsPlugin from '@graphql-codegen/typescript-operations';
-import { buildASTSchema, getNamedType, parse, print, separateOperations, validate } from 'graphql';
+import { buildASTSchema, getNamedType, parse, print, separateOperations, typeFromAST, validate } from 'graphql';
 import { format, resolveConfig } from 'prettier';
 
 const at = (path) => new URL(path, import.meta.url);
@@ -50,12 +50,25 @@ function inThePast(single, operation) {
   return operation.operation === 'query' && validate(schema, past).length === 0 ? print(past) : null;
 }
 
+// findDurations returns the paths of the durations in a value of an input type. A path leaves out the indexes of lists.
+function findDurations(path, type) {
+  const named = getNamedType(type);
+  if (named.name === 'Duration') return [path];
+  return Object.values(named.getFields?.() ?? {}).flatMap((field) =>
+    findDurations(`${path}.${field.name}`, field.type),
+  );
+}
+
 const constants = Object.entries(separateOperations(document)).map(([name, single]) => {
   const operation = single.definitions.find((d) => d.kind === 'OperationDefinition');
   const root = schema.getRootType(operation.operation);
   const field = root.getFields()[operation.selectionSet.selections[0].name.value];
   const role = field.astNode.directives.find((d) => d.name.value === 'auth').arguments[0].value.value;
-  const value = JSON.stringify({ text: print(single), past: inThePast(single, operation), role });
+  const durations = (operation.variableDefinitions ?? []).flatMap(({ variable, type }) =>
+    findDurations(variable.name.value, typeFromAST(schema, type)),
+  );
+  const facts = { text: print(single), past: inThePast(single, operation), role };
+  const value = JSON.stringify(durations.length > 0 ? { ...facts, durations } : facts);
   return `export const ${name}: Operation<${name}${root.name}, ${name}${root.name}Variables> = ${value};`;
 });
 

@@ -1,5 +1,6 @@
 import { type Client as Socket, createClient } from 'graphql-ws';
 import { ask, headersOf, Refusal, type Session, socketOf } from '../session';
+import { requireUnits } from './duration';
 import { Mutations, type Risk } from './mutation';
 import type { Operation } from './operation';
 
@@ -82,8 +83,14 @@ export class Client {
 
   // run sends an operation. With `at`, a query that can is answered for that time.
   async run<Result, Variables>(op: Operation<Result, Variables>, variables: Variables, at?: string): Promise<Result> {
+    requireUnits(variables, op.durations);
     if (!at || !op.past) return this.send(op.text, variables);
     return (await this.send<{ stateAt: Result }>(op.past, { ...variables, at })).stateAt;
+  }
+
+  // isUnanswered reports whether this very mutation was sent a short while ago, and its outcome is unknown.
+  isUnanswered<Result, Variables>(op: Operation<Result, Variables>, variables: Variables): boolean {
+    return this.mutations.findUnanswered(op.text, variables) !== undefined;
   }
 
   // follow subscribes, and again after each lost connection, until the returned function is called.

@@ -73,22 +73,30 @@ export const some = (names: string[]): string =>
 export const quoted = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 
-export const commandLine = (words: string[]): string => words.map(quoted).join(' ');
+// A shell reads a first word such as MODE=full as an assignment, unless it is in quotes.
+const isAssignment = (word: string): boolean => /^\w+=/.test(word);
+
+export const commandLine = (words: string[]): string =>
+  words.map((word, k) => (k === 0 && isAssignment(quoted(word)) ? `'${word}'` : quoted(word))).join(' ');
 
 // shownCommand is commandLine with the characters that would reorder the text as escapes.
 export const shownCommand = (words: string[]): string =>
   commandLine(words).replace(/[\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`);
 
-// parseCommand splits a command line as a shell does, by blanks, quotes and backslashes. If the line needs more of a
-// shell, such as &&, a variable or a second line, the result runs it in a shell. Other commands also work in an image
-// that has no shell.
+const plainText = /^[\p{L}\p{M}\p{N}_@%+=:,./-]*$/u;
+
+// parseCommand splits a command line that consists of plain or quoted words, so that it also works in an image without a
+// shell. For any other line, the result runs a shell.
 export function parseCommand(line: string): string[] {
+  const inShell = ['/bin/sh', '-c', line];
+  if (isAssignment(line.trim())) return inShell;
   const part = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)|(.)/gs;
   const words: string[] = [];
   let open = false;
   for (const [, single, double, escaped, bare, blank, stray] of line.matchAll(part)) {
-    const needsShell = /[;&|<>()$`*\n]/.test(bare ?? blank ?? '') || /(?<!\\)[$`]/.test(double ?? '');
-    if (needsShell || escaped === '\n') return ['/bin/sh', '-c', line];
+    const hasExpansion = /[$`]/.test(double?.replace(/\\./gs, '') ?? '');
+    const hasSecondLine = escaped === '\n' || blank?.includes('\n');
+    if (!plainText.test(bare ?? '') || hasExpansion || hasSecondLine) return inShell;
     if (stray) throw new Error(`The command has a ${stray} without an end.`);
     const text = single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? bare ?? '';
     if (!blank) words.push((open ? words.pop()! : '') + text);

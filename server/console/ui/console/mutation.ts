@@ -44,11 +44,15 @@ export class Mutations {
     private readonly accepts: (risks: Risk[]) => Promise<boolean>,
   ) {}
 
+  // findUnanswered returns the additions of an equal request whose outcome is unknown.
+  findUnanswered(text: string, variables: unknown): Additions | undefined {
+    const earlier = this.unanswered.get(keyOf(text, variables));
+    return earlier && Date.now() - earlier.since < repeatsWithin ? earlier.added : undefined;
+  }
+
   async send(text: string, variables: Fields = {}): Promise<unknown> {
-    const key = text + JSON.stringify(variables);
-    const earlier = this.unanswered.get(key);
-    const isRepeated = earlier && Date.now() - earlier.since < repeatsWithin;
-    let added = isRepeated ? earlier.added : { fields: newFields(text), acknowledge: [] };
+    const key = keyOf(text, variables);
+    let added = this.findUnanswered(text, variables) ?? { fields: newFields(text), acknowledge: [] };
     for (;;) {
       this.unanswered.set(key, { added, since: Date.now() });
       const { fields, acknowledge } = added;
@@ -80,6 +84,8 @@ export class Mutations {
     return { ...sent, fields: { ...sent.fields, ...consent.input } };
   }
 }
+
+const keyOf = (text: string, variables: unknown): string => text + JSON.stringify(variables);
 
 const newFields = (text: string): Fields =>
   mutationsWithRequestId.has(fieldOf(text)) ? { requestId: crypto.getRandomValues(new Uint32Array(4)).join('-') } : {};

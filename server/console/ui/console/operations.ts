@@ -61,6 +61,12 @@ export type NodeRole = 'COMPUTE' | 'SERVICE' | 'STORAGE';
 
 export type NodeStatus = 'HEALTHY' | 'UNHEALTHY' | 'PRUNED' | 'REMOVED';
 
+export type LabelNodeInput = {
+  id: string | number;
+  set?: Record<string, string> | null | undefined;
+  remove?: Array<string> | null | undefined;
+};
+
 export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
 
 export type InstanceType = 'NANO' | 'MICRO' | 'SMALL' | 'MEDIUM' | 'LARGE';
@@ -838,6 +844,33 @@ export type RootBackupsQuery = {
   volumeRecord: { backups: Array<{ id: string; at: string; foreign: boolean; former: boolean }> } | null;
 };
 
+export type NodesWithLabelsQueryVariables = Exact<{
+  labels: Record<string, string>;
+  after?: string | null | undefined;
+}>;
+
+export type NodesWithLabelsQuery = {
+  nodes: { nodes: Array<{ id: string }>; pageInfo: { hasNextPage: boolean; endCursor: string | null } } | null;
+};
+
+export type InstancesWithLabelsQueryVariables = Exact<{
+  labels: Record<string, string>;
+  after?: string | null | undefined;
+}>;
+
+export type InstancesWithLabelsQuery = {
+  instances: { nodes: Array<{ id: string }>; pageInfo: { hasNextPage: boolean; endCursor: string | null } } | null;
+};
+
+export type ServicesWithLabelsQueryVariables = Exact<{
+  labels: Record<string, string>;
+  after?: string | null | undefined;
+}>;
+
+export type ServicesWithLabelsQuery = {
+  services: { nodes: Array<{ id: string }>; pageInfo: { hasNextPage: boolean; endCursor: string | null } } | null;
+};
+
 export type EntryFragment = {
   revision: number;
   at: string;
@@ -1207,7 +1240,7 @@ export type NodePageQuery = {
     schedulable: boolean;
     status: NodeStatus;
     registeredAt: string;
-    drain: { since: string; removes: boolean } | null;
+    drain: { since: string; deadline: string | null; removes: boolean; movesData: boolean } | null;
   } | null;
   why: {
     code: string;
@@ -1732,6 +1765,23 @@ export type RotateAccessKeyMutationVariables = Exact<{
 
 export type RotateAccessKeyMutation = { rotateAccessKey: { text: string } | null };
 
+export type LabelNodeMutationVariables = Exact<{
+  input: LabelNodeInput;
+}>;
+
+export type LabelNodeMutation = { labelNode: { revision: number } | null };
+
+export type RemovedNodesQueryVariables = Exact<{
+  after?: string | null | undefined;
+}>;
+
+export type RemovedNodesQuery = {
+  nodes: {
+    nodes: Array<{ id: string; uid: string; statusSince: string; statusReason: string }>;
+    pageInfo: { hasNextPage: boolean; endCursor: string | null };
+  } | null;
+};
+
 export type CordonNodeMutationVariables = Exact<{
   id: string | number;
 }>;
@@ -1741,6 +1791,7 @@ export type CordonNodeMutation = { cordonNode: { revision: number } | null };
 export type DrainNodeMutationVariables = Exact<{
   id: string | number;
   moveData: boolean;
+  deadline?: string | null | undefined;
 }>;
 
 export type DrainNodeMutation = { drainNode: { revision: number } | null };
@@ -2851,7 +2902,9 @@ export type ImagePruneMutationVariables = Exact<{
   input: PruneImagesInput;
 }>;
 
-export type ImagePruneMutation = { pruneImages: { images: Array<{ name: string; size: number }> } | null };
+export type ImagePruneMutation = {
+  pruneImages: { images: Array<{ name: string; digest: string; size: number }> } | null;
+};
 
 export type RegistryListQueryVariables = Exact<{ [key: string]: never }>;
 
@@ -3314,6 +3367,12 @@ export type ChartReleasesQuery = {
   app: { releases: Array<{ number: number; status: ReleaseStatus; createdAt: string }> } | null;
 };
 
+export type SecretVersionQueryVariables = Exact<{
+  name: string | number;
+}>;
+
+export type SecretVersionQuery = { secret: { version: number; updatedBy: string } | null };
+
 export type CountsFragment = {
   total: number;
   ok: number;
@@ -3770,6 +3829,21 @@ export const RootBackups: Operation<RootBackupsQuery, RootBackupsQueryVariables>
   past: null,
   role: 'VIEWER',
 };
+export const NodesWithLabels: Operation<NodesWithLabelsQuery, NodesWithLabelsQueryVariables> = {
+  text: 'query NodesWithLabels($labels: Map!, $after: String) {\n  nodes(filter: { labels: $labels }, first: 100, after: $after) {\n    nodes {\n      id\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query NodesWithLabels($at: Time!, $labels: Map!, $after: String) {\n  stateAt(time: $at) {\n    nodes(filter: { labels: $labels }, first: 100, after: $after) {\n      nodes {\n        id\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  role: 'VIEWER',
+};
+export const InstancesWithLabels: Operation<InstancesWithLabelsQuery, InstancesWithLabelsQueryVariables> = {
+  text: 'query InstancesWithLabels($labels: Map!, $after: String) {\n  instances(filter: { labels: $labels }, first: 100, after: $after) {\n    nodes {\n      id\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query InstancesWithLabels($at: Time!, $labels: Map!, $after: String) {\n  stateAt(time: $at) {\n    instances(filter: { labels: $labels }, first: 100, after: $after) {\n      nodes {\n        id\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  role: 'VIEWER',
+};
+export const ServicesWithLabels: Operation<ServicesWithLabelsQuery, ServicesWithLabelsQueryVariables> = {
+  text: 'query ServicesWithLabels($labels: Map!, $after: String) {\n  services(filter: { labels: $labels }, first: 100, after: $after) {\n    nodes {\n      id\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query ServicesWithLabels($at: Time!, $labels: Map!, $after: String) {\n  stateAt(time: $at) {\n    services(filter: { labels: $labels }, first: 100, after: $after) {\n      nodes {\n        id\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  role: 'VIEWER',
+};
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
   text: 'fragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  nodeUid\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
@@ -3801,8 +3875,8 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   role: 'VIEWER',
 };
 export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n      removes\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n        removes\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n      deadline\n      removes\n      movesData\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n        deadline\n        removes\n        movesData\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationVariables> = {
@@ -3874,11 +3948,13 @@ export const PastUsage: Operation<PastUsageQuery, PastUsageQueryVariables> = {
   text: 'fragment Usage on UsageHistory {\n  step\n  points {\n    at\n    cpuPercent\n    memoryMb\n  }\n}\n\nquery PastUsage($id: ID!, $span: Duration!) {\n  usageHistory(id: $id, span: $span) {\n    ...Usage\n  }\n}',
   past: 'fragment Usage on UsageHistory {\n  step\n  points {\n    at\n    cpuPercent\n    memoryMb\n  }\n}\n\nquery PastUsage($at: Time!, $id: ID!, $span: Duration!) {\n  stateAt(time: $at) {\n    usageHistory(id: $id, span: $span) {\n      ...Usage\n    }\n  }\n}',
   role: 'VIEWER',
+  durations: ['span'],
 };
 export const LiveUsage: Operation<LiveUsageSubscription, LiveUsageSubscriptionVariables> = {
   text: 'fragment Usage on UsageHistory {\n  step\n  points {\n    at\n    cpuPercent\n    memoryMb\n  }\n}\n\nsubscription LiveUsage($id: ID!, $span: Duration!) {\n  usageHistory(id: $id, span: $span) {\n    ...Usage\n  }\n}',
   past: null,
   role: 'VIEWER',
+  durations: ['span'],
 };
 export const InstanceLogs: Operation<InstanceLogsSubscription, InstanceLogsSubscriptionVariables> = {
   text: 'subscription InstanceLogs($id: ID!, $after: String, $tail: Int) {\n  piece: instanceLogs(id: $id, after: $after, tail: $tail, follow: true) {\n    text\n    place\n    skipped\n  }\n}',
@@ -3939,6 +4015,7 @@ export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMut
   text: 'mutation LaunchInstance($input: LaunchInstanceInput!) {\n  launchInstance(input: $input) {\n    instance {\n      id\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.queueTimeout', 'input.stopGrace', 'input.hosts.requestGrace'],
 };
 export const RemoveNode: Operation<RemoveNodeMutation, RemoveNodeMutationVariables> = {
   text: 'mutation RemoveNode($id: ID!, $moveReplicas: Boolean!) {\n  removeNode(input: { id: $id, moveReplicas: $moveReplicas }) {\n    revision\n  }\n}',
@@ -3989,6 +4066,17 @@ export const RotateAccessKey: Operation<RotateAccessKeyMutation, RotateAccessKey
   text: 'mutation RotateAccessKey($id: ID!, $overlap: Duration!) {\n  rotateAccessKey(input: { id: $id, overlap: $overlap }) {\n    text\n  }\n}',
   past: null,
   role: 'ADMIN',
+  durations: ['overlap'],
+};
+export const LabelNode: Operation<LabelNodeMutation, LabelNodeMutationVariables> = {
+  text: 'mutation LabelNode($input: LabelNodeInput!) {\n  labelNode(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RemovedNodes: Operation<RemovedNodesQuery, RemovedNodesQueryVariables> = {
+  text: 'query RemovedNodes($after: String) {\n  nodes(filter: { status: [REMOVED] }, first: 100, after: $after) {\n    nodes {\n      id\n      uid\n      statusSince\n      statusReason\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query RemovedNodes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    nodes(filter: { status: [REMOVED] }, first: 100, after: $after) {\n      nodes {\n        id\n        uid\n        statusSince\n        statusReason\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  role: 'VIEWER',
 };
 export const CordonNode: Operation<CordonNodeMutation, CordonNodeMutationVariables> = {
   text: 'mutation CordonNode($id: ID!) {\n  cordonNode(input: { id: $id }) {\n    revision\n  }\n}',
@@ -3996,9 +4084,10 @@ export const CordonNode: Operation<CordonNodeMutation, CordonNodeMutationVariabl
   role: 'OPERATOR',
 };
 export const DrainNode: Operation<DrainNodeMutation, DrainNodeMutationVariables> = {
-  text: 'mutation DrainNode($id: ID!, $moveData: Boolean!) {\n  drainNode(input: { id: $id, moveData: $moveData }) {\n    revision\n  }\n}',
+  text: 'mutation DrainNode($id: ID!, $moveData: Boolean!, $deadline: Duration) {\n  drainNode(input: { id: $id, moveData: $moveData, deadline: $deadline }) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['deadline'],
 };
 export const StopInstance: Operation<StopInstanceMutation, StopInstanceMutationVariables> = {
   text: 'mutation StopInstance($id: ID!) {\n  stopInstance(input: { id: $id }) {\n    revision\n  }\n}',
@@ -4014,6 +4103,7 @@ export const UpdateInstance: Operation<UpdateInstanceMutation, UpdateInstanceMut
   text: 'mutation UpdateInstance($input: UpdateInstanceInput!) {\n  updateInstance(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.stopGrace', 'input.hosts.requestGrace'],
 };
 export const TerminateInstance: Operation<TerminateInstanceMutation, TerminateInstanceMutationVariables> = {
   text: 'mutation TerminateInstance($id: ID!) {\n  terminateInstance(input: { id: $id }) {\n    revision\n  }\n}',
@@ -4089,6 +4179,7 @@ export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
   text: 'query HomeApps($span: Duration!, $project: String, $after: String) {\n  apps(filter: { project: $project }, first: 50, after: $after) {\n    nodes {\n      id\n      domainName\n      hosts {\n        url\n        redirectTo\n      }\n      requests {\n        count\n        serverErrors\n      }\n      requestHistory(span: $span) {\n        points {\n          at\n          count\n          serverErrors\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: 'query HomeApps($at: Time!, $span: Duration!, $project: String, $after: String) {\n  stateAt(time: $at) {\n    apps(filter: { project: $project }, first: 50, after: $after) {\n      nodes {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
+  durations: ['span'],
 };
 export const HomeNode: Operation<HomeNodeQuery, HomeNodeQueryVariables> = {
   text: 'query HomeNode($id: ID!) {\n  node(id: $id) {\n    usage {\n      cpuPercent\n      memoryMb\n      hardware {\n        cpuCount\n        memoryMb\n        diskMb\n        diskUsedMb\n      }\n    }\n  }\n}',
@@ -4134,6 +4225,28 @@ export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
   text: 'fragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    ...Advice\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanApp($input: DeployAppInput!, $image: PlanImage! = PULL_MISSING) {\n  planApp(input: $input, image: $image) {\n    ...AppPlanParts\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
+  durations: [
+    'input.checks.interval',
+    'input.checks.timeout',
+    'input.checks.pause',
+    'input.checks.initialDelay',
+    'input.checks.startPeriod',
+    'input.restart.backoff',
+    'input.restart.longest',
+    'input.restart.window',
+    'input.registerWhenStable.ttl',
+    'input.stableFor',
+    'input.drainFor',
+    'input.deadline',
+    'input.alertAfter',
+    'input.backupEvery',
+    'input.volumeBackups.every',
+    'input.volumeBackups.verifyEvery',
+    'input.backupPause',
+    'input.verifyEvery',
+    'input.hosts.requestGrace',
+    'input.runtime.stopGrace',
+  ],
 };
 export const PlanAppRollback: Operation<PlanAppRollbackQuery, PlanAppRollbackQueryVariables> = {
   text: 'fragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    ...Advice\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRollback($id: ID!, $release: Int!) {\n  planRollback(input: { id: $id, release: $release }) {\n    ...AppPlanParts\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
@@ -4144,6 +4257,28 @@ export const DeployApp: Operation<DeployAppMutation, DeployAppMutationVariables>
   text: 'mutation DeployApp($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    app {\n      id\n    }\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
+  durations: [
+    'input.checks.interval',
+    'input.checks.timeout',
+    'input.checks.pause',
+    'input.checks.initialDelay',
+    'input.checks.startPeriod',
+    'input.restart.backoff',
+    'input.restart.longest',
+    'input.restart.window',
+    'input.registerWhenStable.ttl',
+    'input.stableFor',
+    'input.drainFor',
+    'input.deadline',
+    'input.alertAfter',
+    'input.backupEvery',
+    'input.volumeBackups.every',
+    'input.volumeBackups.verifyEvery',
+    'input.backupPause',
+    'input.verifyEvery',
+    'input.hosts.requestGrace',
+    'input.runtime.stopGrace',
+  ],
 };
 export const AppImage: Operation<AppImageQuery, AppImageQueryVariables> = {
   text: 'query AppImage($name: String!) {\n  image(name: $name) {\n    name\n    oci {\n      reference\n    }\n  }\n}',
@@ -4189,6 +4324,7 @@ export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables>
   text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    ...Advice\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        ...SettingChange\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        ...Advice\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.hosts.host.requestGrace'],
 };
 export const ComposeSource: Operation<ComposeSourceQuery, ComposeSourceQueryVariables> = {
   text: 'query ComposeSource($name: String!, $version: Int!) {\n  composeFile(project: $name, version: $version) {\n    text\n  }\n  project(name: $name) {\n    applied {\n      version\n      checkout {\n        repository\n      }\n    }\n  }\n}',
@@ -4209,6 +4345,7 @@ export const ApplyCompose: Operation<ApplyComposeMutation, ApplyComposeMutationV
   text: 'mutation ApplyCompose($input: ApplyComposeInput!) {\n  applyCompose(input: $input) {\n    plan {\n      version\n      changed\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.hosts.host.requestGrace'],
 };
 export const RollbackProject: Operation<RollbackProjectMutation, RollbackProjectMutationVariables> = {
   text: 'mutation RollbackProject($input: RollbackProjectInput!) {\n  rollbackProject(input: $input) {\n    revision\n  }\n}',
@@ -4259,11 +4396,13 @@ export const PlanProjectCopy: Operation<PlanProjectCopyQuery, PlanProjectCopyQue
   text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.lifetime'],
 };
 export const CopyProject: Operation<CopyProjectMutation, CopyProjectMutationVariables> = {
   text: 'mutation CopyProject($input: CopyProjectInput!) {\n  copyProject(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.lifetime'],
 };
 export const RehearsalList: Operation<RehearsalListQuery, RehearsalListQueryVariables> = {
   text: 'fragment RehearsalSummary on Rehearsal {\n  id\n  status\n  result\n  statusReason\n  version\n  notApplied\n  actor\n  createdAt\n  report {\n    acceptable\n  }\n}\n\nquery RehearsalList($project: String!) {\n  rehearsals(project: $project) {\n    ...RehearsalSummary\n  }\n}',
@@ -4284,6 +4423,7 @@ export const RehearseCompose: Operation<RehearseComposeMutation, RehearseCompose
   text: 'mutation RehearseCompose($input: RehearseComposeInput!) {\n  rehearseCompose(input: $input) {\n    rehearsal {\n      id\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.update.hosts.host.requestGrace', 'input.options.timeout'],
 };
 export const CancelRehearsal: Operation<CancelRehearsalMutation, CancelRehearsalMutationVariables> = {
   text: 'mutation CancelRehearsal($id: ID!) {\n  cancelRehearsal(input: { id: $id }) {\n    revision\n  }\n}',
@@ -4329,6 +4469,7 @@ export const ImagePullStep: Operation<ImagePullStepMutation, ImagePullStepMutati
   text: 'mutation ImagePullStep($input: PullImageInput!) {\n  pullImage(input: $input) {\n    pull {\n      id\n      bytes\n      total\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.wait'],
 };
 export const ImageRemove: Operation<ImageRemoveMutation, ImageRemoveMutationVariables> = {
   text: 'mutation ImageRemove($name: String!) {\n  removeImage(input: { name: $name }) {\n    revision\n  }\n}',
@@ -4336,9 +4477,10 @@ export const ImageRemove: Operation<ImageRemoveMutation, ImageRemoveMutationVari
   role: 'OPERATOR',
 };
 export const ImagePrune: Operation<ImagePruneMutation, ImagePruneMutationVariables> = {
-  text: 'mutation ImagePrune($input: PruneImagesInput!) {\n  pruneImages(input: $input) {\n    images {\n      name\n      size\n    }\n  }\n}',
+  text: 'mutation ImagePrune($input: PruneImagesInput!) {\n  pruneImages(input: $input) {\n    images {\n      name\n      digest\n      size\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.olderThan'],
 };
 export const RegistryList: Operation<RegistryListQuery, RegistryListQueryVariables> = {
   text: 'query RegistryList {\n  registryLogins {\n    host\n    username\n    hasCa\n    plainHttp\n  }\n}',
@@ -4384,6 +4526,28 @@ export const SettingPlan: Operation<SettingPlanQuery, SettingPlanQueryVariables>
   text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      ...SettingChange\n    }\n  }\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
+  durations: [
+    'input.checks.interval',
+    'input.checks.timeout',
+    'input.checks.pause',
+    'input.checks.initialDelay',
+    'input.checks.startPeriod',
+    'input.restart.backoff',
+    'input.restart.longest',
+    'input.restart.window',
+    'input.registerWhenStable.ttl',
+    'input.stableFor',
+    'input.drainFor',
+    'input.deadline',
+    'input.alertAfter',
+    'input.backupEvery',
+    'input.volumeBackups.every',
+    'input.volumeBackups.verifyEvery',
+    'input.backupPause',
+    'input.verifyEvery',
+    'input.hosts.requestGrace',
+    'input.runtime.stopGrace',
+  ],
 };
 export const CertificateList: Operation<CertificateListQuery, CertificateListQueryVariables> = {
   text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    nodes {\n      name\n      names\n      source\n      issuer\n      notAfter\n      renewAt\n      problem\n      retryAt\n      state\n      severity\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
@@ -4439,6 +4603,7 @@ export const JobSave: Operation<JobSaveMutation, JobSaveMutationVariables> = {
   text: 'mutation JobSave($input: CreateJobInput!) {\n  createJob(input: $input) {\n    job {\n      project\n      name\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.job.timeLimit', 'input.job.startWithin'],
 };
 export const JobStart: Operation<JobStartMutation, JobStartMutationVariables> = {
   text: 'mutation JobStart($name: String!) {\n  runJob(input: { name: $name }) {\n    revision\n  }\n}',
@@ -4464,6 +4629,7 @@ export const AlertTargetSave: Operation<AlertTargetSaveMutation, AlertTargetSave
   text: 'mutation AlertTargetSave($input: AddAlertTargetInput!) {\n  addAlertTarget(input: $input) {\n    signingKey\n  }\n}',
   past: null,
   role: 'ADMIN',
+  durations: ['input.after', 'input.heartbeatEvery'],
 };
 export const AlertTargetTest: Operation<AlertTargetTestMutation, AlertTargetTestMutationVariables> = {
   text: 'mutation AlertTargetTest($name: String!) {\n  testAlertTarget(input: { name: $name }) {\n    problem\n  }\n}',
@@ -4479,6 +4645,7 @@ export const AlertSilenceSet: Operation<AlertSilenceSetMutation, AlertSilenceSet
   text: 'mutation AlertSilenceSet($input: SilenceAlertsInput!) {\n  silenceAlerts(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['input.duration'],
 };
 export const DataTarget: Operation<DataTargetQuery, DataTargetQueryVariables> = {
   text: 'query DataTarget {\n  volumeBackupTarget {\n    place\n    byFlag\n    hasCredentials\n    hasKey\n  }\n}',
@@ -4524,10 +4691,16 @@ export const DataSchedule: Operation<DataScheduleMutation, DataScheduleMutationV
   text: 'mutation DataSchedule($name: String!, $every: Duration!) {\n  scheduleVolumeBackups(input: { name: $name, every: $every }) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+  durations: ['every'],
 };
 export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVariables> = {
   text: 'query ChartReleases($id: ID!) {\n  app(id: $id) {\n    releases {\n      number\n      status\n      createdAt\n    }\n  }\n}',
   past: 'query ChartReleases($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        status\n        createdAt\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const SecretVersion: Operation<SecretVersionQuery, SecretVersionQueryVariables> = {
+  text: 'query SecretVersion($name: ID!) {\n  secret(id: $name) {\n    version\n    updatedBy\n  }\n}',
+  past: null,
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
@@ -4554,6 +4727,7 @@ export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVari
   text: 'query ResponseTimes($id: ID!, $span: Duration!) {\n  service(id: $id) {\n    responseTimes(span: $span) {\n      check\n      step\n      points {\n        at\n        milliseconds\n      }\n    }\n  }\n}',
   past: 'query ResponseTimes($at: Time!, $id: ID!, $span: Duration!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      responseTimes(span: $span) {\n        check\n        step\n        points {\n          at\n          milliseconds\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
+  durations: ['span'],
 };
 export const Feed: Operation<FeedQuery, FeedQueryVariables> = {
   text: 'fragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery Feed {\n  registrations {\n    complete\n    asOf\n    entries {\n      ...FeedEntry\n    }\n  }\n}',
@@ -4564,16 +4738,37 @@ export const RegisterService: Operation<RegisterServiceMutation, RegisterService
   text: 'mutation RegisterService($input: RegisterServiceInput!) {\n  registerService(input: $input) {\n    service {\n      id\n    }\n  }\n}',
   past: null,
   role: 'NODE_OR_REGISTRAR',
+  durations: [
+    'input.checks.interval',
+    'input.checks.timeout',
+    'input.checks.pause',
+    'input.checks.initialDelay',
+    'input.checks.startPeriod',
+    'input.registerWhenStable.ttl',
+    'input.stableFor',
+    'input.removeAfter',
+  ],
 };
 export const UpdateService: Operation<UpdateServiceMutation, UpdateServiceMutationVariables> = {
   text: 'mutation UpdateService($input: UpdateServiceInput!) {\n  updateService(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'NODE_OR_REGISTRAR',
+  durations: [
+    'input.checks.interval',
+    'input.checks.timeout',
+    'input.checks.pause',
+    'input.checks.initialDelay',
+    'input.checks.startPeriod',
+    'input.registerWhenStable.ttl',
+    'input.stableFor',
+    'input.removeAfter',
+  ],
 };
 export const SetMaintenance: Operation<SetMaintenanceMutation, SetMaintenanceMutationVariables> = {
   text: 'mutation SetMaintenance($input: SetMaintenanceInput!) {\n  setMaintenance(input: $input) {\n    services {\n      id\n    }\n  }\n}',
   past: null,
   role: 'REGISTRAR',
+  durations: ['input.duration'],
 };
 export const mutationsWithRequestId = new Set([
   'launchInstance',

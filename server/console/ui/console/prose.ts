@@ -1,6 +1,7 @@
 // The server writes its explanations for a terminal, with ids and constants that can be typed into a command.
 // This file alone adapts their wording to a page. A sentence that it does not know is shown as it is, and no button,
 // colour or link depends on it: those follow from codes.
+import { moment } from './format';
 
 const states =
   'SIMULATED HEALTHY UNHEALTHY DEGRADED CRITICAL PASSING RUNNING DEPLOYING STARTING RESTARTING STOPPING STOPPED PAUSED ' +
@@ -8,7 +9,7 @@ const states =
   'CORDONED DRAINING DRAINED DOWN UNSTABLE WITHHELD IDLE';
 const constant = new RegExp(`\\b(?:is|are|was|still|been) (?:${states.replaceAll(' ', '|')})\\b`, 'g');
 
-// prose writes the states in a sentence of the server as words. It leaves the output on further lines as it is.
+// prose writes the states in a sentence of the server as words, and its times in the reader's zone. It leaves the output on further lines as it is.
 export const prose = (text: string): string =>
   text.replace(/.*/, (line) =>
     line
@@ -17,7 +18,8 @@ export const prose = (text: string): string =>
       .replace(' is failing for ', ' has been failing for ')
       .replace('is ROLLED_BACK', 'was rolled back')
       .replace(/(-\d+(?: of release \d+)? on [\w.-]+): (?:it )?(?=(?:exited|is|has|was) )/, '$1 ')
-      .replace(constant, (words) => words.toLowerCase()),
+      .replace(constant, (words) => words.toLowerCase())
+      .replace(/(?<=\b(?:until|since|at) )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) => moment(time)),
   );
 
 const pastForms: Record<string, string> = {

@@ -70,11 +70,11 @@ function useLoaded<T>(
   return costly ? { ...state, outdated: true } : {};
 }
 
-function useOperation<R, V>(op: Operation<R, V>, variables: V, reload: Reload): Loaded<R> {
+function useOperation<R, V>(op: Operation<R, V> | undefined, variables: V, reload: Reload): Loaded<R> {
   const { client, at } = useConsole();
   const load = async (): Promise<R | undefined> =>
-    isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
-  return useLoaded(op.text + JSON.stringify(variables), load, reload);
+    op && isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
+  return useLoaded(op?.text + JSON.stringify(variables), load, reload);
 }
 
 // useQuery runs a query for the time that the pages show. With `every`, it also polls at that interval.
@@ -86,6 +86,11 @@ export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Con
 // other variables.
 export function useCostlyQuery<R, V>(op: Operation<R, V>, variables: V, concerns: Concerns, every: number): Loaded<R> {
   return useOperation(op, variables, { concerns, every, costly: true });
+}
+
+// useLastResult is useCostlyQuery without polling. Without an operation, it has no result.
+export function useLastResult<R, V>(op: Operation<R, V> | undefined, variables: V, concerns: Concerns): Loaded<R> {
+  return useOperation(op, variables, { concerns, costly: true });
 }
 
 interface Connection<Item> {

@@ -21,9 +21,15 @@ const forms: Record<string, string> = {
   ntfy: 'ntfy://USER:PASSWORD@HOST/TOPIC',
   Pushover: 'pushover://:API_TOKEN@USER_KEY',
   Slack: 'slack://hook:T000-B000-TOKEN@webhook',
-  Teams: 'teams://?host=WORKFLOW_URL',
+  Teams: 'teams://?host=ENCODED_WORKFLOW_URL',
   Telegram: 'telegram://BOT_TOKEN@telegram?chats=CHAT_ID',
   Heartbeat: 'https://HOST/PATH',
+};
+
+// These services also take the https URL that they show.
+const webAddresses: Record<string, string> = {
+  ntfy: 'The web address of the topic',
+  Teams: 'The https URL of the workflow',
 };
 
 export function serviceOf({ service, heartbeatEvery }: AlertTarget): string {
@@ -37,16 +43,6 @@ function ntfyURL(typed: string): string {
   if (!scheme || !rest) return typed;
   if (scheme.toLowerCase() === 'https') return `ntfy://${rest}`;
   return `ntfy://${rest}${rest.includes('?') ? '&' : '?'}disabletls=yes`;
-}
-
-// urlFor refuses a web address for another service than a webhook, because that would get JSON which it cannot show.
-function urlFor(service: string, typed: string): string {
-  const url = service === 'ntfy' ? ntfyURL(typed) : typed;
-  const isWebAddress = (text: string): boolean => /^https?:/i.test(text);
-  if (isWebAddress(url) && !isWebAddress(forms[service] ?? url)) {
-    throw new Error(`write the URL of ${service} as ${forms[service]}, or choose Webhook`);
-  }
-  return url;
 }
 
 const targetFields = {
@@ -76,7 +72,7 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
     ...targetFields,
     url: text('URL', target && 'It cannot be read back: enter it again', {
       required: true,
-      hint: service === 'ntfy' ? `The web address of the topic, or ${forms.ntfy}` : forms[service],
+      hint: webAddresses[service] ? `${webAddresses[service]}, or ${forms[service]}` : forms[service],
     }),
   };
   const read = async (): Promise<AlertTarget | undefined> =>
@@ -84,7 +80,7 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
   const subject = { of: target ?? newTarget, read: target && read, fields, valuesOf: valuesOfTarget };
   const form = useEdit(subject, async (changes, present): Promise<ReactNode> => {
     const { name, url, ...times } = { url: '', ...valuesOfTarget(present), ...changes };
-    const input = { name, url: urlFor(service, url), replace: Boolean(target), [time]: times[time] };
+    const input = { name, url: service === 'ntfy' ? ntfyURL(url) : url, replace: Boolean(target), [time]: times[time] };
     const { signingKey } = (await client.run(api.AlertTargetSave, { input })).addAlertTarget!;
     say(`Saved ${name}.`);
     if (!signingKey) return null;

@@ -37,7 +37,10 @@ async function changeHosts(
   done: string,
 ): Promise<ReactNode> {
   if (!id) return changeSetting(context, appName, change, done);
-  await context.client.run(api.UpdateInstance, { input: { id, ...change } });
+  // The first attempt may have changed the version, and updateInstance cannot recognise a repeated request.
+  const isRepeated = context.client.isUnanswered(api.UpdateInstance, { input: { id, ...change } });
+  const hosts = isRepeated ? change.hosts?.map((host) => ({ ...host, ifVersion: undefined })) : change.hosts;
+  await context.client.run(api.UpdateInstance, { input: { id, ...change, hosts } });
   context.say(done);
   const { instance } = await context.client.run(api.InstanceWarnings, { id });
   return warningsDialog('The change', instance?.warnings);
@@ -45,7 +48,7 @@ async function changeHosts(
 
 const logins = list(
   'Logins',
-  { user: text('User', '', { required: true, fixed: true }), password: password('Password') },
+  { user: text('User', '', { required: true, fixed: true }), password: password('Password', '', { required: true }) },
   { identity: 'user', add: 'Add a login', hint: 'Without a login, visitors need no password.' },
 );
 

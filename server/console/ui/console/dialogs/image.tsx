@@ -43,7 +43,7 @@ export function PullDialog({ reference, name }: { reference?: string; name?: str
 
 export function ImportDialog(): ReactNode {
   const { client, say } = useConsole();
-  const submit = async (form: FormData, progress: (text: string) => void): Promise<undefined> => {
+  const submit = async (form: FormData, progress: (text: string) => void, signal: AbortSignal): Promise<undefined> => {
     const name = textOf(form, 'name');
     const body = form.get('file') as File;
     progress(`Uploading ${bytes(body.size)}…`);
@@ -53,6 +53,7 @@ export function ImportDialog(): ReactNode {
       headers: headersOf(client.session.key),
       credentials: 'omit',
       body,
+      signal,
     });
     if (!response.ok) throw new Error(await reasonOf(response));
     say(`Imported ${name}.`);
@@ -82,11 +83,16 @@ export function PruneDialog(): ReactNode {
   const { client, say } = useConsole();
   const plan = async (form: FormData): Promise<ReactNode> => {
     const input = { imported: form.has('imported'), olderThan: textOf(form, 'age') };
-    const { images } = (await client.run(api.ImagePrune, { input: { ...input, plan: true } })).pruneImages!;
+    const findUnused = async (): Promise<{ name: string; digest: string; size: number }[]> =>
+      (await client.run(api.ImagePrune, { input: { ...input, plan: true } })).pruneImages!.images;
+    const images = await findUnused();
     if (images.length === 0) return void say('No unused image matches.');
+    // It removes the listed images by their names, and spares those that were replaced or came into use meanwhile.
     const remove = async (): Promise<undefined> => {
-      const { pruneImages } = await client.run(api.ImagePrune, { input: { ...input, plan: false } });
-      say(`Removed ${counted(pruneImages!.images.length, 'image')}.`);
+      const listed = new Map(images.map(({ name, digest }) => [name, digest]));
+      const unused = (await findUnused()).filter(({ name, digest }) => listed.get(name) === digest);
+      for (const { name } of unused) await client.run(api.ImageRemove, { name });
+      say(`Removed ${counted(unused.length, 'image')}.`);
     };
     return (
       <Ask title={`Remove ${counted(images.length, 'unused image')}?`} submit="Remove" danger onSubmit={remove}>

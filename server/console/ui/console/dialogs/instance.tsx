@@ -9,7 +9,8 @@ import { Warnings, warningsDialog } from '../parts/warnings';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
 import { Controls, useEdit } from '../settings/edit';
-import { choice, cores, flag, number, text } from '../settings/setting';
+import { labelEdits } from '../settings/input';
+import { choice, cores, flag, labels, number, text } from '../settings/setting';
 
 type Instance = NonNullable<api.InstancePageQuery['instance']>;
 
@@ -31,6 +32,7 @@ const instanceFields = {
   stopGrace: text('Stop grace', 'The default', { hint: 'The time until it is killed, such as 5m.' }),
   protected: flag('Protect it from termination'),
   nesting: flag('Let it run Docker, from its next start on'),
+  labels: labels('Labels', 'Filters and selectors find the instance by them.'),
 };
 
 export function InstanceSettings({ of }: { of: Instance }): ReactNode {
@@ -43,8 +45,10 @@ export function InstanceSettings({ of }: { of: Instance }): ReactNode {
       fields: { ...instanceFields, stopGrace: { ...instanceFields.stopGrace, required: Boolean(of.stopGrace) } },
       valuesOf: (instance) => ({ ...instance, ...instance.nextSize }),
     },
-    async (changes, present): Promise<undefined> => {
-      await client.run(api.UpdateInstance, { input: { ...changes, id, ifVersion: present.settingsVersion } });
+    async ({ labels, ...changes }, present): Promise<undefined> => {
+      const { set, remove } = labelEdits(present.labels, labels as Instance['labels'] | undefined);
+      const input = { ...changes, setLabels: set, removeLabels: remove, id, ifVersion: present.settingsVersion };
+      await client.run(api.UpdateInstance, { input });
       say(`The settings of ${of.name} are saved.`);
     },
   );
@@ -54,6 +58,7 @@ export function InstanceSettings({ of }: { of: Instance }): ReactNode {
       <p>A new size applies at the next start.</p>
       <Controls form={form} names={['cpuLimit', 'memLimitMb', 'restart', 'stopGrace', 'protected']} autoFocus />
       {canNest && <Controls form={form} names={['nesting']} />}
+      <Controls form={form} names={['labels']} />
     </Ask>
   );
 }

@@ -33,7 +33,7 @@ const jobFields: Record<Exclude<keyof api.JobInput, 'project'>, Setting> = {
   name: text('Name', 'nightly-report', { required: true }),
   app: choice('App', {}, { hint: 'A run gets its image, environment variables and volumes.' }),
   image: text('Image', '', { hint: 'For a job without an app.' }),
-  command: command('Command', '', { hint: 'With pipes, variables or several lines, /bin/sh runs it.' }),
+  command: command('Command', '', { hint: '/bin/sh runs it, unless it has only plain or quoted words.' }),
   schedule: text('Schedule', 'On request', { hint: '30 2 * * * is every night at 2:30. Also @daily or @every 10m.' }),
   timeZone: text('Time zone', 'UTC', { hint: 'Such as Europe/Berlin.' }),
   env: verbatim('Environment variables', '', {
@@ -47,7 +47,7 @@ const jobFields: Record<Exclude<keyof api.JobInput, 'project'>, Setting> = {
   memLimitMb: number('Memory limit in MiB'),
   secrets: lines('Secrets in /run/secrets', 'None', { hint: 'One name per line.' }),
   secretEnv: map('Secrets in variables', 'None', { hint: 'One VARIABLE=NAME per line.' }),
-  volumes: list('Volumes', rows.volume, { add: 'Add a volume' }),
+  volumes: list('Volumes', rows.volume, { identity: 'path', add: 'Add a volume' }),
   overlap: flag('Runs may overlap'),
   userNamespace: flag('Give each run a user namespace'),
 };

@@ -3,7 +3,7 @@ import { type ChangeEvent, type FocusEvent, type ReactNode, useState } from 'rea
 import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
-import { Ask, Field } from '../parts/dialog';
+import { Ask } from '../parts/dialog';
 import { Advanced, Check, Input, Options, Select } from '../parts/resource';
 import { href } from '../route';
 import { expandAddress } from '../service/address';
@@ -220,17 +220,12 @@ function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
           onChange={(event) => setDraft({ ...draft, hasDefaultEntry: event.target.checked, isPublishingChosen: true })}
         />
       )}
+      <ServiceList {...form} name="labels" />
       <Advanced>
         <div className="fields">
-          {textSettings.map(([name, { label, placeholder, hint, isMultiline }]) =>
-            isMultiline ? (
-              <Field key={name} label={label} hint={hint}>
-                <textarea placeholder={placeholder} rows={2} spellCheck={false} {...bindText(form, name)} />
-              </Field>
-            ) : (
-              <Input key={name} label={label} placeholder={placeholder} hint={hint} {...bindText(form, name)} />
-            ),
-          )}
+          {textSettings.map(([name, { label, placeholder, hint }]) => (
+            <Input key={name} label={label} placeholder={placeholder} hint={hint} {...bindText(form, name)} />
+          ))}
           {isExternal && nodes.length > 0 && (
             <Select label="Node" hint="It is listed there, and shares its maintenance." {...bindText(form, 'nodeId')}>
               <option value="">None</option>

@@ -1,13 +1,15 @@
 import { Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
+import { span } from '../format';
+import { projectOf } from '../line';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Confirm } from '../parts/confirm';
 import { Code } from '../parts/copy';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Page, Trouble } from '../parts/page';
-import { Input, Select } from '../parts/resource';
+import { Input, Options, Select } from '../parts/resource';
 import { Sections } from '../parts/sections';
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
@@ -67,16 +69,26 @@ function Lists(): ReactNode {
   );
 }
 
+const hour = 3_600_000;
+
+// LastUse shows no minutes, because the server records the use of a key only to the hour.
+function LastUse({ at }: { at?: string | null }): ReactNode {
+  const { present } = useConsole();
+  if (!at) return 'never';
+  const age = present.now() - Date.parse(at);
+  if (age < hour) return 'within the last hour';
+  return `about ${age < 2 * hour ? '1 h' : span(age)} ago`;
+}
+
 const role: Column<Key> = {
   title: 'Role',
   cell: (k) => [k.role, k.scope.project || k.scope.nodes.join(', ')].filter(Boolean).join(' for '),
 };
-const used: Column<Key> = { title: 'Last used', cell: (k) => <Ago at={k.lastUsedAt} /> };
+const used: Column<Key> = { title: 'Last used', cell: (k) => <LastUse at={k.lastUsedAt} /> };
 const expires: Column<Key> = { title: 'Expires', cell: (k) => <Ago at={k.expiresAt} /> };
 
 const keyColumns: Column<Key>[] = [
-  { title: 'Name', cell: (k) => <bdi className="name">{k.name}</bdi> },
-  { title: 'Id', wide: true, cell: (k) => k.id },
+  { title: 'Name', cell: (k) => <bdi className="name">{k.name}</bdi>, note: (k) => k.id },
   role,
   { title: 'State', cell: (k) => <State of={{ state: k.status, severity: k.status === 'ACTIVE' ? 'OK' : 'IDLE' }} /> },
   used,
@@ -113,7 +125,7 @@ const keyColumns: Column<Key>[] = [
 ];
 
 const sessionColumns: Column<Key>[] = [
-  { title: 'Signed in as', cell: (k) => <bdi className="name">{k.createdBy}</bdi> },
+  { title: 'Signed in as', cell: (k) => <bdi className="name">{k.createdBy}</bdi>, note: (k) => k.id },
   role,
   { title: 'Since', cell: (k) => <Ago at={k.createdAt} /> },
   used,
@@ -259,6 +271,24 @@ function secret(key: Pick<Key, 'id' | 'name'>, text?: string | null, warnings: s
   );
 }
 
+// ProjectField accepts a new project, whose first deployment may come from its key. It points out that a name is new.
+function ProjectField(): ReactNode {
+  const projects = [...new Set(useConsole().present.all('APP').map(projectOf))].sort();
+  const [typed, setTyped] = useState('');
+  const isNew = typed.trim() !== '' && !projects.includes(typed.trim());
+  return (
+    <>
+      <Input label="Project" name="project" required list="projects" onChange={(e) => setTyped(e.target.value)} />
+      <datalist id="projects">
+        <Options of={projects} />
+      </datalist>
+      <p role="status" className={isNew ? 'app-warnings' : 'unseen'}>
+        {isNew && `The project ${typed.trim()} has no apps. Check its name, unless this key is to create the project.`}
+      </p>
+    </>
+  );
+}
+
 function CreateDialog(): ReactNode {
   const { client, present } = useConsole();
   const [openedAt] = useState(() => present.now()); // so that a repeated request has the same input
@@ -286,7 +316,7 @@ function CreateDialog(): ReactNode {
       </Select>
       {forProject && (
         <>
-          <Input label="Project" name="project" required />
+          <ProjectField />
           <GrantsField />
         </>
       )}

@@ -63,7 +63,7 @@ export function AlertsPage(): ReactNode {
 }
 
 function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
-  const { deployer } = useConsole().client.session;
+  const { deployer, nodes } = useConsole().client.session;
   const waiting = targets.reduce((sum, t) => sum + t.waiting, 0);
   return (
     <>
@@ -89,8 +89,8 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
           rows={targets}
           id={(t) => t.name}
           empty={
-            deployer ? (
-              'The key of a project does not see targets.'
+            deployer || nodes.length > 0 ? (
+              `${deployer ? 'The key of a project' : 'A key for some nodes'} does not see targets.`
             ) : (
               <Empty icon={Bell} title="No targets yet">
                 Add one to hear of problems by mail, chat, push message or webhook.

@@ -5,7 +5,7 @@ import { counted, quoted } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { DeployImageDialog } from '../parts/deploy';
-import { Ask, Field, numberOf } from '../parts/dialog';
+import { Ask } from '../parts/dialog';
 import { Missing } from '../parts/gone';
 import { ExternalLink } from '../parts/link';
 import { AppLogs } from '../parts/logs';
@@ -20,7 +20,9 @@ import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
 import { CopyMark } from '../project/originals';
 import { href, useRoute } from '../route';
+import { Controls, useEdit } from '../settings/edit';
 import { SettingsEditor } from '../settings/editor';
+import { number } from '../settings/setting';
 import { Overview } from './app-overview';
 import { Releases } from './app-releases';
 import type { App } from './app-types';
@@ -124,7 +126,7 @@ function Settings({ app }: { app: App }): ReactNode {
 const rollsOut = (app: App): boolean => app.targetRelease !== app.currentRelease && app.targetRelease > 0;
 
 function Rollout({ app }: { app: App }): ReactNode {
-  if (!rollsOut(app) || app.desired !== 'RUNNING') return null;
+  if (!rollsOut(app) || app.desired !== 'RUNNING' || app.replicas === 0) return null;
   return (
     <section className="card row rollout" aria-label="Rollout">
       <b>
@@ -173,27 +175,22 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
   );
 }
 
+const scaleFields = {
+  replicas: number('Replicas', '', { required: true, hint: 'With fewer, those with the highest numbers stop.' }),
+};
+
 function ScaleDialog({ app }: { app: App }): ReactNode {
   const { client, say } = useConsole();
-  const submit = async (form: FormData): Promise<ReactNode> => {
-    const replicas = numberOf(form, 'replicas') ?? app.replicas;
+  const read = async (): Promise<App | null | undefined> => (await client.run(api.AppPage, { id: app.id })).app;
+  const form = useEdit({ of: app, read, fields: scaleFields }, async (changes, present): Promise<ReactNode> => {
+    const { replicas } = { ...present, ...changes };
     const { scaleApp } = await client.run(api.ScaleApp, { id: app.id, replicas });
     say(`Scale ${app.why.name}: accepted.`);
     return warningsDialog(`Scale ${app.why.name}`, scaleApp?.warnings);
-  };
+  });
   return (
-    <Ask title={`Scale ${app.why.name}`} submit="Scale" onSubmit={submit}>
-      <Field label="Replicas" hint={`It has ${app.replicas} now. With fewer, those with the highest numbers stop.`}>
-        <input
-          name="replicas"
-          type="number"
-          min={0}
-          required
-          autoFocus
-          defaultValue={app.replicas}
-          onFocus={(e) => e.target.select()}
-        />
-      </Field>
+    <Ask title={`Scale ${app.why.name}`} submit="Scale" onSubmit={form.submit}>
+      <Controls form={form} names={['replicas']} autoFocus />
     </Ask>
   );
 }

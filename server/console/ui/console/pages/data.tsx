@@ -260,7 +260,7 @@ const columns: Column<VolumeRow>[] = [
     ),
   },
   { title: 'Size', cell: (r) => <Size {...r} /> },
-  { title: 'Used by', wide: true, cell: ({ volume }) => volume && <Users {...volume} /> },
+  { title: 'Used by', cell: ({ volume }) => volume && <Users {...volume} /> },
   { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
   { title: 'Restore test', cell: (r) => <LastTest {...r} /> },
   { title: 'Actions', cell: (r) => <Actions row={r} /> },

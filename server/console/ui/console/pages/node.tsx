@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import type { Cluster } from '../cluster';
 import { useCluster } from '../context';
 import { EndNodeMaintenanceDialog, NodeMaintenanceDialog } from '../dialogs/maintenance';
+import { type Node, NodeLabelsDialog, RemoveNodeDialog } from '../dialogs/node';
 import { cores, mebibytes, quoted, some } from '../format';
 import type { Line } from '../line';
 import { Load } from '../overview/nodes';
@@ -18,10 +19,8 @@ import { Timeline } from '../parts/timeline';
 import { Why } from '../parts/why';
 import { about, useQuery } from '../query';
 import { href } from '../route';
-import { DrainDialog } from './node-drain';
+import { DrainDialog, DrainProgress } from './node-drain';
 import { RecoverDialog } from './node-recover';
-
-type Node = NonNullable<api.NodePageQuery['node']>;
 
 export function NodePage({ id }: { id: string }): ReactNode {
   const cluster = useCluster();
@@ -73,6 +72,7 @@ export function NodePage({ id }: { id: string }): ReactNode {
           }}
         />
       )}
+      {node?.drain && !at && <DrainProgress id={id} drain={node.drain} />}
       <Sections
         label="Parts of the node"
         parts={{
@@ -108,13 +108,12 @@ function Actions({ node }: { node: Node }): ReactNode {
       )}
       {node.schedulable && !node.drain && <Action label="Cordon" op={api.CordonNode} {...of} />}
       {!node.drain && <Opens label="Drain" sends={api.DrainNode.text} dialog={() => <DrainDialog id={node.id} />} />}
-      <Action
+      <Opens label="Labels" sends={api.LabelNode.text} dialog={() => <NodeLabelsDialog of={node} />} />
+      <Opens
         label="Remove"
-        op={api.RemoveNode}
         about={node.id}
-        variables={{ id: node.id, moveReplicas: true }}
-        command={`muster node remove ${quoted(node.id)}`}
-        asks
+        sends={api.RemoveNode.text}
+        dialog={() => <RemoveNodeDialog id={node.id} />}
       />
       <WhoCan what="cordon, drain and remove nodes" />
     </>

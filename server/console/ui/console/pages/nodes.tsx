@@ -2,18 +2,29 @@ import { Plus } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { base } from '../../session';
 import { useConsole } from '../context';
-import { Authorities, CreateJoinToken, NodeList } from '../operations';
-import { Opens, WhoCan } from '../parts/action';
+import {
+  Authorities,
+  CreateJoinToken,
+  ForgetNode,
+  NodeList,
+  RemovedNodes,
+  type RemovedNodesQuery,
+} from '../operations';
+import { Action, Opens, WhoCan } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Lines } from '../parts/lines';
 import { Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Servers } from '../parts/servers';
-import { useQuery } from '../query';
+import { Name } from '../parts/state';
+import { type Column, Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { type NodeOf, ofKinds, useList, useQuery } from '../query';
 
 export function NodesPage(): ReactNode {
   const { at, client } = useConsole();
+  const removed = useList(RemovedNodes, {}, { concerns: ofKinds('NODE') });
   return (
     <Page
       title="Nodes"
@@ -25,12 +36,34 @@ export function NodesPage(): ReactNode {
         label="Kind"
         parts={{
           Nodes: <Lines kind="NODE" noun="node" empty="No node has joined yet." />,
+          Removed: Boolean(removed.data?.length) && (
+            <>
+              <p className="muted">No machine can join under one of these names until you forget its node.</p>
+              <Table
+                label="removed nodes"
+                columns={removedColumns}
+                rows={removed.data}
+                id={(n) => n.uid}
+                more={removed.more}
+              />
+            </>
+          ),
           Servers: !at && !client.session.deployer && <Servers />,
         }}
       />
     </Page>
   );
 }
+
+const removedColumns: Column<NodeOf<RemovedNodesQuery>>[] = [
+  { title: 'Name', cell: (n) => <Name kind="NODE" id={n.id} /> },
+  { title: 'Removed', cell: (n) => <Ago at={n.statusSince} /> },
+  { title: 'Reason', long: true, cell: (n) => <bdi>{n.statusReason}</bdi> },
+  {
+    title: 'Actions',
+    cell: (n) => <Action label="Forget" about={n.id} look="small" op={ForgetNode} variables={{ id: n.uid }} asks />,
+  },
+];
 
 export function AddNode({ look }: { look?: 'primary' }): ReactNode {
   return (

@@ -108,23 +108,41 @@ async function encodeValue(value: FormDataEntryValue): Promise<string> {
 }
 
 function SecretDialog({ secret }: { secret?: Secret }): ReactNode {
-  const { client, say } = useConsole();
+  const { client, cluster, say } = useConsole();
   const [source, setSource] = useState('text');
+  const [version, setVersion] = useState(secret?.version);
+  const isStopped = (user: string): boolean =>
+    cluster.all('APP').some((app) => app.name === user && ['STOPPING', 'STOPPED'].includes(app.state));
+  const describeRollout = (users: string[]): string => {
+    const [stopped, running] = [users.filter(isStopped), users.filter((user) => !isStopped(user))];
+    return [
+      running.length > 0 && `The new value is rolled out to ${some(running)}.`,
+      stopped.length > 0 && `These stay stopped, and get it at their next start: ${some(stopped)}.`,
+    ]
+      .filter(Boolean)
+      .join(' ');
+  };
+  const requireUnchanged = async (name: string): Promise<void> => {
+    const present = (await client.run(api.SecretVersion, { name })).secret;
+    if (!present) throw new Error('this secret no longer exists, so nothing was saved');
+    if (present.version === version) return;
+    setVersion(present.version);
+    throw new Error(`the value was changed meanwhile, by ${present.updatedBy}. Save again to replace that value`);
+  };
   const submit = async (form: FormData): Promise<undefined> => {
     const name = secret ? pathOf(secret) : textOf(form, 'name');
     const value = source === 'random' ? { generate: true } : { value: await encodeValue(form.get('value')!) };
-    const { changed, apps } = (await client.run(api.SecretSet, { input: { name, ifMissing: !secret, ...value } }))
-      .setSecret!;
+    const input = { name, ifMissing: !secret, ...value };
+    if (secret && !client.isUnanswered(api.SecretSet, { input })) await requireUnchanged(name);
+    const { changed, apps } = (await client.run(api.SecretSet, { input })).setSecret!;
     if (!secret && !changed) throw new Error(`the secret ${name} exists already: change it in the list`);
-    say(
-      `${changed ? 'Saved' : 'The value is the same for'} ${name}.${apps.length > 0 ? ` Rolling out: ${some(apps)}.` : ''}`,
-    );
+    say(`${changed ? 'Saved' : 'The value is the same for'} ${name}. ${describeRollout(apps)}`);
   };
   return (
     <Ask title={secret ? `Change ${pathOf(secret)}` : 'Add a secret'} submit="Save" onSubmit={submit}>
       {secret && secret.users.length > 0 && (
         <p>
-          The new value is rolled out to the apps that use it: <bdi>{some(secret.users)}</bdi>.
+          <bdi>{describeRollout(secret.users)}</bdi>
         </p>
       )}
       {!secret && (

@@ -9,7 +9,7 @@ import { Charts } from '../parts/charts';
 import { Missing } from '../parts/gone';
 import { AppName } from '../parts/lines';
 import { Logs } from '../parts/logs';
-import { Facts, Page } from '../parts/page';
+import { Facts, Labels, Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
@@ -71,6 +71,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
           Restarts: !s.announced && String(s.restarts),
           Variables: s.envNames.join(', '),
           ...factsOf(s),
+          Labels: Object.keys(s.labels).length > 0 && <Labels of={s.labels} />,
           Created: <Ago at={s.createdAt} />,
         }}
       />

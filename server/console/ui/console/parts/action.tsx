@@ -44,16 +44,18 @@ interface ActionProps extends Offer {
   asks?: boolean; // the user is first shown what the mutation would do
   affects?: string; // the same for the fix of a problem, which comes with its effects
   command?: string; // does the same
+  onDone?: () => void;
 }
 
 // RawAction is a button that sends a mutation.
-export function RawAction({ mutation, variables, asks, affects, command, ...offer }: ActionProps): ReactNode {
+export function RawAction({ mutation, variables, asks, affects, command, onDone, ...offer }: ActionProps): ReactNode {
   const { client, show, say } = useConsole();
   const [busy, setBusy] = useState(false);
   const title = offer.about ? `${offer.label} ${offer.about}` : offer.label;
   const send = async (): Promise<ReactNode> => {
     const payloads = await client.send<Record<string, { warnings?: Warning[] } | null>>(mutation, variables);
     say(`${title}: accepted.`);
+    onDone?.();
     return warningsDialog(title, Object.values(payloads)[0]?.warnings);
   };
   const click = (): void => {

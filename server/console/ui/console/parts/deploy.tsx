@@ -39,8 +39,10 @@ function PlanDialog({
     location.assign(hrefOf('APP', deployApp?.app?.id ?? ''));
   };
   const deploy = async (_: FormData, progress: Progress): Promise<ReactNode> => {
-    if (pull)
+    if (pull) {
       await pullImage(client, pull, (p) => progress(`Pulling ${pull.reference}: ${p.problem || bytes(p.bytes)}…`));
+      progress('Deploying…'); // throws if the user has cancelled during the last step
+    }
     return whilePulling(send, progress);
   };
   return (

@@ -1,4 +1,4 @@
-import { type KeyboardEvent, type ReactNode, useState } from 'react';
+import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react';
 import { Dialog, Heading, Modal, ModalOverlay } from 'react-aria-components';
 import { messageOf } from '../../session';
 import { useConsole } from '../context';
@@ -12,38 +12,53 @@ export interface AskProps {
   danger?: boolean;
   large?: boolean;
   // onSubmit returns what to show next: nothing closes the dialog, and false leaves it as it is.
-  onSubmit?: (form: FormData, progress: (text: string) => void) => Promise<ReactNode> | void;
+  // The user can cancel only after a call of `progress`. Then `signal` is aborted, and the next call throws.
+  onSubmit?: (form: FormData, progress: (text: string) => void, signal: AbortSignal) => Promise<ReactNode> | void;
   onLeave?: () => void; // default: closes the dialog
 }
+
+const working = 'Working…';
 
 // ignoreHeldEnter keeps the key that has opened a dialog from submitting it too.
 function ignoreHeldEnter(event: KeyboardEvent): void {
   if (event.key === 'Enter' && event.repeat && event.target instanceof HTMLInputElement) event.preventDefault();
 }
 
-// Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input.
+// Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input. It stays open during a
+// submission, because a request that is under way cannot be taken back.
 export function Ask({ title, children, submit, leave, danger, large, onSubmit, onLeave }: AskProps): ReactNode {
   const { show } = useConsole();
   const [error, setError] = useState('');
   const [progress, setProgress] = useState('');
+  const submission = useRef<AbortController>(undefined);
   const close = onLeave ?? (() => show(null));
+  const cancel = (): void => {
+    if (!progress) return close();
+    if (progress === working) return;
+    submission.current?.abort();
+    setProgress('Cancelling…');
+  };
   const send = async (form: HTMLFormElement): Promise<void> => {
     if (progress || !onSubmit) return;
+    const { signal } = (submission.current = new AbortController());
+    const report = (text: string): void => {
+      signal.throwIfAborted();
+      if (!form.isConnected) throw new Error('the dialog was closed');
+      setProgress(text);
+    };
     setError('');
-    setProgress('Working…');
+    setProgress(working);
     try {
-      const next = await onSubmit(new FormData(form), (text) => {
-        if (!form.isConnected) throw new Error('the dialog was closed');
-        setProgress(text);
-      });
+      const next = await onSubmit(new FormData(form), report, signal);
       if (next !== false && form.isConnected) show(next ?? null);
     } catch (cause) {
-      setError(messageOf(cause));
+      if (cause === signal.reason && form.isConnected) close();
+      else setError(messageOf(cause));
     }
     setProgress('');
   };
   return (
-    <ModalOverlay className="overlay" isOpen onOpenChange={close}>
+    <ModalOverlay className="overlay" isOpen onOpenChange={cancel}>
       <Modal className={large ? 'modal large' : 'modal'}>
         <Dialog role={danger ? 'alertdialog' : 'dialog'}>
           <form
@@ -66,7 +81,7 @@ export function Ask({ title, children, submit, leave, danger, large, onSubmit, o
               <span className="muted" role="status">
                 {sentence(progress)}
               </span>
-              <button type="button" onClick={close}>
+              <button type="button" aria-disabled={progress === working} onClick={cancel}>
                 {leave ?? (submit ? 'Cancel' : 'Close')}
               </button>
               {submit && (

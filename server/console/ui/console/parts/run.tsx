@@ -3,6 +3,7 @@ import { type ReactNode, useEffect, useState } from 'react';
 import { useConsole } from '../context';
 import { counted, quoted, sentence, span } from '../format';
 import * as api from '../operations';
+import { setParam } from '../route';
 import { Action } from './action';
 import { RecordedLines } from './logs';
 import { None, Note } from './resource';
@@ -36,6 +37,8 @@ export function Took({ run }: { run?: api.RunFragment }): ReactNode {
   return took < 1000 ? 'under 1 s' : span(took);
 }
 
+const showNewestRun = (): void => setParam('run', '');
+
 export function RunButtons({
   name,
   busy,
@@ -62,7 +65,14 @@ export function RunButtons({
         />
       )}
       {(!busy || overlap) && (
-        <Action label="Run" icon={Play} look={small ? 'small' : 'primary'} op={api.JobStart} {...of} />
+        <Action
+          label="Run"
+          icon={Play}
+          look={small ? 'small' : 'primary'}
+          op={api.JobStart}
+          onDone={showNewestRun}
+          {...of}
+        />
       )}
     </>
   );

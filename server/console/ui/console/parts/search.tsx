@@ -5,11 +5,12 @@ import type { Cluster } from '../cluster';
 import { useConsole, useMay } from '../context';
 import { LaunchDialog } from '../dialogs/launch';
 import { RegisterDialog } from '../dialogs/service';
+import { type Labels, parseSearch, useSelected } from '../labels';
 import { type Kind, type Line, projectOf } from '../line';
 import { LaunchInstance, RegisterService, SearchNames, type SearchNamesQuery } from '../operations';
 import { JoinDialog } from '../pages/nodes';
 import { useOriginals } from '../project/originals';
-import { useQuery } from '../query';
+import { type Loaded, useQuery } from '../query';
 import { href } from '../route';
 import { sections } from '../sections';
 import { pathOf } from './resource';
@@ -114,8 +115,7 @@ function useActions(): Target[] {
 }
 
 // findTargets returns those that have all words: first with that very name, then with the words in the name.
-function findTargets(targets: Target[], typed: string): Target[] {
-  const words = typed.toLowerCase().split(' ').filter(Boolean);
+function findTargets(targets: Target[], words: string[]): Target[] {
   const ranks: [Target[], Target[], Target[]] = [[], [], []];
   for (const target of targets) {
     const name = target.name.toLowerCase();
@@ -125,6 +125,18 @@ function findTargets(targets: Target[], typed: string): Target[] {
     else if (words.every((w) => text.includes(w))) ranks[2].push(target);
   }
   return ranks.flat().slice(0, mostResults);
+}
+
+// useMatcher returns whether a line has the labels of a selector, or undefined while the server has not answered.
+function useMatcher(selector?: Labels): ((line: Line) => boolean) | undefined {
+  const nodes = useSelected('NODE', selector);
+  const instances = useSelected('INSTANCE', selector);
+  const services = useSelected('SERVICE', selector);
+  return useMemo(() => {
+    const selected: Record<string, Loaded<Set<string>>> = { NODE: nodes, INSTANCE: instances, SERVICE: services };
+    if (Object.values(selected).some(({ data, error }) => !data && !error)) return undefined;
+    return ({ kind, id }) => selected[kind]?.data?.has(id) ?? false;
+  }, [nodes, instances, services]);
 }
 
 function Finder({ onDone }: { onDone: () => void }): ReactNode {
@@ -138,7 +150,12 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
   );
   const [typed, setTyped] = useState('');
   const [chosen, setChosen] = useState(0);
-  const found = useMemo(() => findTargets(targets, typed), [targets, typed]);
+  const { words, selector } = useMemo(() => parseSearch(typed), [typed]);
+  const matches = useMatcher(selector);
+  const found = useMemo(
+    () => findTargets(selector ? targets.filter(({ line }) => line && matches?.(line)) : targets, words),
+    [targets, words, selector, matches],
+  );
   useEffect(() => {
     document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: 'nearest' });
   }, [chosen]);
@@ -170,7 +187,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
           aria-controls="found"
           aria-expanded={found.length > 0}
           aria-activedescendant={found[chosen] && `found-${chosen}`}
-          placeholder="Search services, apps, nodes, actions…"
+          placeholder="Search services, apps, nodes, actions, team=shop…"
           autoComplete="off"
           spellCheck={false}
           value={typed}
@@ -206,7 +223,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
         })}
       </div>
       <p className="muted" role="status">
-        {found.length === 0 && 'Nothing matches.'}
+        {found.length === 0 && (selector && !matches ? 'Searching…' : 'Nothing matches.')}
       </p>
     </>
   );

@@ -20,6 +20,7 @@ export async function changeSetting(
     say(done);
     return warningsDialog('The change', deployApp?.warnings);
   };
+  if (client.isUnanswered(api.DeployApp, { input })) return apply(); // a plan would conflict with the first attempt
   const plan = (await client.run(api.SettingPlan, { input })).planApp!;
   if (plan.creates) throw new Error(`the app ${app} no longer exists`);
   if (plan.release === 0) return apply();

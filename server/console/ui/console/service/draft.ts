@@ -1,10 +1,10 @@
 // The form of a registered service, and the inputs that it becomes.
 import { millisecondsOf } from '../format';
 import type * as api from '../operations';
-import { makeRow, type Row, same, type Values } from '../settings/draft';
-import { parseRow } from '../settings/input';
+import { labelRows, makeRow, type Row, same, type Values } from '../settings/draft';
+import { parseLabels, parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
-import { choice, list, type Setting, text } from '../settings/setting';
+import { choice, labels, list, type Setting, text } from '../settings/setting';
 import { describeMistake, type Target } from './address';
 import { mapSettings, type SettingName } from './settings';
 
@@ -16,6 +16,7 @@ export interface Draft extends Target, Record<SettingName, string> {
   requireReachable: boolean;
   ports: Row[];
   entries: Row[];
+  labels: Row[];
 }
 
 const likeService = (field: Setting): Setting => ({ ...field, placeholder: 'Same as the service' });
@@ -54,6 +55,7 @@ export const listOf = (name: keyof typeof lists, { instanceId }: { instanceId: s
   name === 'checks' && !instanceId ? externalChecks : lists[name];
 
 export const lists = {
+  labels: labels('Labels', 'Filters and selectors find the service by them.'),
   checks: listOfChecks(checkFields),
   ports: list(
     'Forwarded ports',
@@ -99,6 +101,7 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
   checks: [firstCheck(instanceId ? 'TCP' : 'HTTP')],
   ports: publishes ? [{ key: 'first', cells: {} }] : [],
   entries: [],
+  labels: [],
 });
 
 // kindsOf returns the labels of the kinds of check that a service can have, which depend on where it runs.
@@ -157,6 +160,7 @@ export const draftOf = (service: Service): Draft => ({
   isPublishingChosen: true,
   checks: service.checks.map((check) => checkRow(check, service)),
   ports: portRows(service),
+  labels: labelRows(lists.labels, service.labels),
   entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
 });
 
@@ -168,6 +172,7 @@ function settingsOf(draft: Draft): Values {
     port: Number(draft.port) || noPort,
     checks: parse('checks'),
     registerWhenStable: parse('entries'),
+    labels: parseLabels(lists.labels, draft.labels),
     ...mapSettings((setting, name) => setting.parse(draft[name])),
   };
   if (draft.instanceId) return { ...common, ports: parse('ports'), requireReachable: draft.requireReachable };

@@ -8,18 +8,12 @@ interface TextSetting {
   label: string;
   placeholder: string;
   hint: string;
-  isMultiline?: boolean;
   fact?: string; // its name on the page of the service, if that shows it
   format: (service: Service) => string; // empty for the default
   parse: (text: string) => unknown; // returns the value for the input
 }
 
 const parseDuration = (text: string): string => text.trim() || '0s';
-
-function parseLabel(line: string): [string, string] {
-  const [name = '', ...value] = line.split('=');
-  return [name.trim(), value.join('=')];
-}
 
 const table = {
   stableFor: {
@@ -36,21 +30,6 @@ const table = {
     fact: 'Removed after failing for',
     format: ({ removeAfter }) => nonzero(removeAfter),
     parse: parseDuration,
-  },
-  labels: {
-    label: 'Labels',
-    placeholder: 'None',
-    hint: 'One NAME=VALUE on each line.',
-    isMultiline: true,
-    fact: 'Labels',
-    format: ({ labels }) =>
-      Object.entries(labels)
-        .map(([name, value]) => `${name}=${value}`)
-        .join('\n'),
-    parse: (text) => {
-      const lines = text.split('\n').filter((line) => line.trim());
-      return Object.fromEntries(lines.map(parseLabel));
-    },
   },
 } satisfies Record<string, TextSetting>;
 
@@ -69,6 +48,4 @@ export const mapSettings = <Value>(
 
 // factsOf returns the settings that the page of a service shows.
 export const factsOf = (service: Service): Record<string, string> =>
-  Object.fromEntries(
-    textSettings.flatMap(([, { fact, format }]) => (fact ? [[fact, format(service).replaceAll('\n', ', ')]] : [])),
-  );
+  Object.fromEntries(textSettings.flatMap(([, { fact, format }]) => (fact ? [[fact, format(service)]] : [])));

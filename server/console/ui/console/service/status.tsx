@@ -2,9 +2,11 @@ import { Activity } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useCluster } from '../context';
 import { counted, word } from '../format';
+import { parseSearch } from '../labels';
 import type { CountsFragment, Severity } from '../operations';
 import { Empty } from '../parts/card';
 import { healthStates } from '../parts/counts';
+import { Lines } from '../parts/lines';
 import { Trouble } from '../parts/page';
 import { Pager } from '../parts/pager';
 import { Check, Options, SearchBox } from '../parts/resource';
@@ -21,8 +23,10 @@ export function Status(): ReactNode {
   const [typed, setTyped] = useTypedParam('search');
   const days = periods.find((period) => String(period) === params.get('days')) ?? periods[0]!;
   const severity = severities.find((each) => each === params.get('severity'));
+  const search = params.get('search')?.trim();
+  const { selector } = parseSearch(search ?? '');
   const filter = {
-    search: params.get('search')?.trim(),
+    search: selector ? undefined : search,
     severity: severity && [severity],
     withRemoved: params.has('removed'),
   };
@@ -34,6 +38,20 @@ export function Status(): ReactNode {
   const { serviceGroups: groups, all } = loaded.data ?? {};
   if (!groups || !all) return <Trouble of={loaded} />;
 
+  const searchBox = (
+    <SearchBox label="Filter by name" placeholder="Filter by name or team=shop" value={typed} onChange={setTyped} />
+  );
+  // Labels belong to services, and the services of one group may have different ones.
+  if (selector) {
+    return (
+      <>
+        <Trouble of={loaded} />
+        <div className="row tools status-tools">{searchBox}</div>
+        <Lines kind="SERVICE" noun="service" search={search} empty="There are no services." />
+      </>
+    );
+  }
+
   const { hasNextPage, endCursor } = groups.pageInfo;
   const page = cursors.length;
   const turnPage = (): void => {
@@ -43,7 +61,7 @@ export function Status(): ReactNode {
     <>
       <Trouble of={loaded} />
       <div className="row tools status-tools">
-        <SearchBox label="Filter by name" value={typed} onChange={setTyped} />
+        {searchBox}
         <SeverityFilter counts={all.counts} chosen={severity} />
         <Check
           label="Show removed"

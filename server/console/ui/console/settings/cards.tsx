@@ -3,7 +3,6 @@ import { Card } from '../parts/card';
 import { type Name, settings } from './catalog';
 import { AddRow, Control, ReadOnly, Rows } from './controls';
 import { type Draft, type Drafts, type Edit, type Edits, formatValue, rowsOf, type Values } from './draft';
-import { describeDraft } from './merge';
 import { flag } from './setting';
 
 export interface Form {
@@ -25,17 +24,18 @@ function bindDraft({ form, name }: Props): [Draft, (to: Draft) => void] {
 }
 
 function Conflict({ form, name }: Props): ReactNode {
-  const [edit, now] = [form.edits[name], form.stored[name]];
-  if (!edit?.conflict) return null;
+  const conflict = form.edits[name]?.conflict;
+  if (!conflict) return null;
+  const choose = (to: Draft): void => form.setEdit(name, { from: form.stored[name], to });
   return (
     <div className="row settings-conflict" role="alert">
       <span>
-        Somebody else has changed this to: <bdi>{describeDraft(now)}</bdi>
+        Somebody else has changed <bdi>{conflict.changes.join(', and ')}</bdi>.
       </span>
-      <button type="button" className="small" onClick={() => form.setEdit(name)}>
+      <button type="button" className="small" onClick={() => choose(conflict.usingTheirs)}>
         Use theirs
       </button>
-      <button type="button" className="small" onClick={() => form.setEdit(name, { from: now, to: edit.to })}>
+      <button type="button" className="small" onClick={() => choose(conflict.keepingMine)}>
         Keep mine
       </button>
     </div>

@@ -1,7 +1,7 @@
 // All settings of an app. Their types make the compiler refuse a field of the schema that is missing.
 import type { DeployAppInput, RuntimeInput } from '../operations';
 import * as rows from './rows';
-import { choice, command, content, flag, limit, lines, list, map, number, type Setting, text } from './setting';
+import { choice, command, content, flag, labels, limit, lines, list, number, type Setting, text } from './setting';
 
 // The form derives these fields from others.
 type Derived = 'project' | 'publish' | 'removeEnv' | 'removeHosts' | 'reset' | 'replace' | 'runtime';
@@ -23,6 +23,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   sha256: text('SHA-256 of the files', 'From the first download'),
 
   variables: list('Environment variables', rows.variable, {
+    identity: 'name',
     add: 'Add a variable',
     hint: 'Stored values are never shown. Type a value to replace one.',
   }),
@@ -32,6 +33,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
 
   port: limit('Port', ofImage, { hint: 'Where the program listens, or none.' }),
   hosts: list('Domains', rows.host, {
+    identity: 'host',
     add: 'Add a domain',
     initial: { pinned: 'true' },
     hint: 'Names under which the app is served by HTTPS. Certificates are automatic.',
@@ -44,6 +46,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   requireReachable: flag('Withdraw entries of an unreachable port'),
 
   volumes: list('Volumes', rows.volume, {
+    identity: 'path',
     add: 'Add a volume',
     hint: 'Data that outlasts the replicas. Paths that the image declares get a volume by default.',
   }),
@@ -67,13 +70,14 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   cpuReservation: number('Reserved CPU in percent', 'A given limit, or 5'),
   memReservationMb: number('Reserved memory in MiB', 'A given limit, or 64'),
   nodeId: text('Node', 'Any'),
-  nodeSelector: map('Labels that nodes need', 'None', each('NAME=VALUE')),
+  nodeSelector: labels('Labels that nodes need', 'Replicas run only on nodes that have all of these labels.'),
   onePerNode: flag('At most one replica per node'),
   exclusive: flag('Never run beside a replacement'),
-  labels: map('Labels', 'None', each('NAME=VALUE')),
+  labels: labels('Labels', 'Filters and selectors find the replicas by them.'),
   capabilities: lines('Added capabilities', 'None', each('name')),
 
   checks: list('Health checks', rows.check, {
+    identity: 'name',
     add: 'Add a check',
     initial: { name: 'http', kind: 'HTTP' },
     none: 'No checks',
@@ -112,10 +116,12 @@ export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
     hint: 'TCP and UDP ports of the node that lead to the app.',
   }),
   mountFiles: list('Mounted files', rows.file, {
+    identity: 'path',
     add: 'Add a file',
     hint: 'Such as configuration. Stored content is never shown, and can be replaced.',
   }),
   secrets: list('Secret files', rows.secretFile, {
+    identity: 'path',
     add: 'Add a secret file',
     hint: 'Files of this app alone, which nodes hold only in memory.',
   }),
@@ -124,6 +130,7 @@ export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
     hint: 'Secrets of the cluster, mounted read-only.',
   }),
   secretEnv: list('Secrets as variables', rows.secretVariable, {
+    identity: 'variable',
     add: 'Use a secret',
     hint: 'Secrets of the cluster. A new value is rolled out to the app.',
   }),

@@ -99,7 +99,11 @@ export function Control(props: ControlProps): ReactNode {
       ) : kind === 'password' ? (
         <input {...typed} type="password" autoComplete="new-password" />
       ) : ['text', 'number', 'limit', 'cores'].includes(kind) ? (
-        <input {...typed} inputMode={kind === 'number' ? 'numeric' : undefined} />
+        <input
+          {...typed}
+          inputMode={kind === 'number' ? 'numeric' : undefined}
+          onFocus={(e) => props.autoFocus && kind === 'number' && e.target.select()}
+        />
       ) : (
         <textarea {...typed} rows={Math.min(value.split('\n').length, 12)} />
       )}
@@ -136,7 +140,7 @@ function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode 
     ([cell, field]) => cells[cell] && cells[cell] !== field.placeholder && cells[cell] !== setting.initial?.[cell],
   );
   const title =
-    (setting.kind === 'list' && fields.map(([cell, field]) => namesRow(cell, field) && cells[cell]).find(Boolean)) ||
+    (setting.kind !== 'object' && fields.map(([cell, field]) => namesRow(cell, field) && cells[cell]).find(Boolean)) ||
     'this row';
   const control = ([cell, field]: [string, Setting]): ReactNode => (
     <Control
@@ -146,6 +150,7 @@ function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode 
       value={cells[cell] ?? ''}
       placeholder={stored && ['content', 'password'].includes(field.kind) ? hidden : ''}
       fixed={stored && field.fixed}
+      required={!stored && field.kind === 'password' && field.required}
       onChange={(value) => onChange({ ...row, cells: { ...cells, [cell]: value } })}
     />
   );
@@ -176,6 +181,7 @@ function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode 
             title="Remove"
             aria-label={`Remove ${title}`}
             onClick={(e) => {
+              if (e.detail > 1) return; // the first click of a double click has moved this row under the pointer
               e.currentTarget.closest('section')?.querySelector('button')?.focus();
               onChange();
             }}

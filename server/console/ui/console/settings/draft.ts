@@ -18,10 +18,17 @@ export type Draft = string | Row[] | null;
 export type Fields = Record<string, Draft>;
 export type Drafts = Record<Name, Draft>;
 
+// Conflict describes what both the user and somebody else have changed. Both results have all other changes of both.
+export interface Conflict {
+  changes: string[]; // those of the other, as in “Replicas” to 3
+  keepingMine: Draft;
+  usingTheirs: Draft;
+}
+
 export interface Edit {
   from: Draft; // what was stored when the user made the edit
   to: Draft;
-  conflict?: boolean; // somebody else has changed the same since
+  conflict?: Conflict;
 }
 
 export type Edits = Partial<Record<Name, Edit>>;
@@ -70,9 +77,13 @@ export function makeRow({ fields }: Setting, stored: Values): Row {
   return { cells: Object.fromEntries(cells), stored, key: JSON.stringify(stored) };
 }
 
+export const labelRows = (setting: Setting, labels?: Record<string, string>): Row[] =>
+  Object.entries(labels ?? {}).map(([name, value]) => makeRow(setting, { name, value }));
+
 export function makeDraft(setting: Setting, value: unknown): Draft {
   if (setting.none && same(value, [])) return null;
   if (!setting.fields) return formatValue(setting, value);
+  if (setting.kind === 'labels') return labelRows(setting, value as Record<string, string> | undefined);
   return ([value ?? []].flat() as Values[]).map((stored) => makeRow(setting, stored));
 }
 

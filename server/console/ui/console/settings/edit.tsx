@@ -40,11 +40,11 @@ export function useDraft<Stored, Draft extends object>(
     if (!present) throw new Error('this no longer exists, so nothing was saved');
     const theirs = draftOf(present);
     const conflicts: string[] = [];
-    const merged = mergeFields(fields, { from, mine: draft, theirs }, conflicts);
+    const merged = mergeFields(fields, { from, mine: draft, theirs }, { winner: 'mine', conflicts });
     if (conflicts.length > 0) {
       setFrom(theirs);
       setDraft(merged);
-      throw new Error(`somebody else has changed ${conflicts.join(', and ')}. Save again to use your input instead`);
+      throw new Error(`somebody else has changed ${conflicts.join(', and ')}. Submit again to use your input instead`);
     }
     return save(merged, present).catch((cause: unknown) => {
       const isOutdated = cause instanceof Refusal && String(cause.details.field).endsWith('ifVersion');

@@ -3,6 +3,7 @@ import { flushSync } from 'react-dom';
 import { messageOf } from '../../session';
 import type { Client } from '../client';
 import { useConsole, useMay } from '../context';
+import { MissingUnit } from '../duration';
 import { counted, sentence, some } from '../format';
 import { AppSettings } from '../operations';
 import { planDeployment } from '../parts/deploy';
@@ -33,7 +34,9 @@ function useEdits(id: string): [Edits, (edits: Edits) => void] {
 function findInvalid(cause: unknown): { name?: Name; text: string } {
   if (cause instanceof Invalid)
     return { name: cause.setting, text: `${settings[cause.setting].label}: ${cause.message}` };
-  const [, field, part, reason] = /^(?:runtime\.)?(\w+)(\S*): (.*)/s.exec(messageOf(cause)) ?? [];
+  const message =
+    cause instanceof MissingUnit ? `${cause.path.slice(1).join('.')}: ${cause.message}` : messageOf(cause);
+  const [, field, part, reason] = /^(?:runtime\.)?(\w+)(\S*): (.*)/s.exec(message) ?? [];
   const name = names.find(
     (known) => known === ({ env: 'variables', publish: 'ports', project: 'name' }[field ?? ''] ?? field),
   );

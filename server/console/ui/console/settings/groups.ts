@@ -29,6 +29,7 @@ const placed = {
       App: ['image', 'replicas'],
       Program: ['command', 'entrypoint', 'user', 'dir', 'unsetEnv'],
       'Files from a URL': ['deployUrl', 'sha256'],
+      labels: ['labels'],
     },
   },
   variables: {
@@ -65,7 +66,8 @@ const placed = {
     icon: Cpu,
     cards: {
       'Each replica': ['type', 'diskLimitMb', 'cpuLimit', 'memLimitMb', 'cpuReservation', 'memReservationMb'],
-      Placement: ['nodeId', 'nodeSelector', 'onePerNode', 'exclusive'],
+      Placement: ['nodeId', 'onePerNode', 'exclusive'],
+      nodeSelector: ['nodeSelector'],
     },
   },
   health: {

@@ -93,10 +93,40 @@ export function parseRow(setting: Setting, { cells, stored }: Row): Values {
   return values;
 }
 
+// checkLabelName refuses a name that was probably meant as a whole label, such as team=shop or team:shop.
+function checkLabelName(name: string, value: string): void {
+  if (/[=,\s]/.test(name) || (name.includes(':') && !value)) {
+    throw new Error(`“${name}” is not the name of a label: give each label a row, with its value in the second field`);
+  }
+}
+
+export function parseLabels(setting: Setting, rows: Row[]): Record<string, string> {
+  const labels = new Map<string, string>();
+  for (const row of rows) {
+    const { name, value = '' } = parseRow(setting, row) as { name: string; value?: string };
+    if (name !== row.stored?.name) checkLabelName(name, value);
+    if (labels.has(name)) throw new Error(`the label ${name} is given twice`);
+    labels.set(name, value);
+  }
+  return Object.fromEntries(labels);
+}
+
+// labelEdits returns the labels to set and to remove, so that a request leaves all others as they are.
+export function labelEdits(
+  before: Record<string, string>,
+  after: Record<string, string> = before,
+): { set: Record<string, string>; remove: string[] } {
+  return {
+    set: Object.fromEntries(Object.entries(after).filter(([name, value]) => before[name] !== value)),
+    remove: Object.keys(before).filter((name) => !Object.hasOwn(after, name)),
+  };
+}
+
 async function parseDraft(client: Client, name: Name, draft: Draft): Promise<unknown> {
   const setting = settings[name];
   if (draft === null) return [];
   if (typeof draft === 'string') return parseValue(setting, draft);
+  if (setting.kind === 'labels') return draft.length > 0 ? parseLabels(setting, draft) : undefined;
   const all: Values[] = [];
   for (const row of draft) {
     const values = parseRow(setting, row);
@@ -128,9 +158,9 @@ export function changesOf(fields: Record<string, Setting>, before: Fields | unde
   for (const [name, field] of Object.entries(fields)) {
     const draft = after[name] ?? '';
     if (same(draft, before?.[name] ?? '')) continue;
-    changes[name] = Array.isArray(draft)
-      ? draft.map((row) => parseRow(field, row))
-      : (parseValue(field, draft) ?? emptyValues[field.kind] ?? '');
+    if (!Array.isArray(draft)) changes[name] = parseValue(field, draft) ?? emptyValues[field.kind] ?? '';
+    else if (field.kind === 'labels') changes[name] = parseLabels(field, draft);
+    else changes[name] = draft.map((row) => parseRow(field, row));
   }
   return changes;
 }
@@ -143,13 +173,21 @@ export const hostInput = (host: string, changes: Values): HostInput => ({
   host,
 });
 
+// parseLogin reads a line USER:PASSWORD. The server keeps the password of a stored user who comes without one.
+function parseLogin(line: string, storedLines = ''): string {
+  const [user = '', password] = line.split(/:(.*)/);
+  if (password && password !== hidden) return line;
+  if (linesOf(storedLines).includes(`${user}:${hidden}`)) return user;
+  throw new Error(`the login ${user} needs a password: write it as ${user}:PASSWORD`);
+}
+
 function changedHosts({ from, to }: Edit): HostInput[] {
   return rowsOf(to).flatMap(({ cells }) => {
     const host = cells.host?.trim() ?? '';
     const before = rowsOf(from).find((row) => row.cells.host === host)?.cells;
     if (same(before, cells)) return [];
     const input = hostInput(host, changesOf(settings.hosts.fields!, before, cells));
-    return { ...input, logins: input.logins?.map((login) => login.replace(`:${hidden}`, '')) }; // keeps the password
+    return { ...input, logins: input.logins?.map((login) => parseLogin(login, before?.logins)) };
   });
 }
 

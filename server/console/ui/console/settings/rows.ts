@@ -33,7 +33,7 @@ export const host: Fields<api.HostInput, 'untranslated' | 'waive' | 'ifVersion'>
   port: number('Leads to port', 'Same as the app'),
   protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),
   redirectTo: text('Redirect to', 'No redirect', rare),
-  logins: lines('Logins', 'No login', { rare: true, hint: 'One USER:PASSWORD per line.' }),
+  logins: lines('Logins', 'No login', { rare: true, separator: ':', hint: 'One USER:PASSWORD per line.' }),
   allowFrom: lines('Allowed networks', 'All', { rare: true, hint: 'One address or network per line.' }),
   forwardAuth: text('Forward authentication', 'None', { rare: true, hint: 'Such as http://auth:9091/check.' }),
   public: flag('Public: end its restrictions, and let everybody reach it', rare),

@@ -14,6 +14,7 @@ export type Kind =
   | 'content' // verbatim text that cannot be read back
   | 'file' // as base64
   | 'list'
+  | 'labels' // a map, edited as a list of names and values
   | 'object'; // edited as a list of at most one row
 
 // Setting says how a field of the API's input is edited.
@@ -28,7 +29,8 @@ export interface Setting {
   none?: string; // an empty list differs from the default, and is chosen under this label
 
   fields?: Record<string, Setting>; // of each row
-  identity?: string; // the field by which a stored row is recognised after somebody else has changed it
+  identity?: string; // the field by which a row is recognised after somebody else has changed it
+  separator?: string; // lines: each is merged as a row, and recognised by its text before this character
   add?: string; // the label of the button that adds a row
   initial?: Record<string, string>; // the cells of a new row
 
@@ -69,4 +71,13 @@ export const list = (label: string, fields: Record<string, Setting>, more: Parti
   label,
   fields,
   ...more,
+});
+
+export const labels = (label: string, hint?: string): Setting => ({
+  kind: 'labels',
+  label,
+  hint,
+  fields: { name: text('Name of the label', 'team', { required: true }), value: text('Value of the label') },
+  identity: 'name',
+  add: 'Add a label',
 });

@@ -122,7 +122,8 @@ func TestConsole_Merges(t *testing.T) {
 
 		c.save()
 
-		c.wantSettings(`service(id: "shop") { labels }`, settings{"service.labels.team": "shop", "service.labels.tier": "gold"})
+		c.wantSettings(`service(id: "shop") { labels }`,
+			settings{"service.labels.team": "shop", "service.labels.tier": "gold"})
 	})
 
 	c.step("each starts a maintenance", c.b, func(*testing.T) {

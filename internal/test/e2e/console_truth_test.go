@@ -86,7 +86,8 @@ func TestConsole_DialogsDoWhatTheySay(t *testing.T) {
 
 	c.step("the secret of a stopped app", c.b, func(*testing.T) {
 		c.mutate(`setSecret(input: {name: "token", generate: true})`)
-		c.mutate(`deployApp(input: {name: "idle", replicas: 0, command: ["true"], runtime: {namedSecrets: [{name: "token"}]}})`)
+		c.mutate(`deployApp(input: {name: "idle", replicas: 0, command: ["true"],
+			runtime: {namedSecrets: [{name: "token"}]}})`)
 		c.mustCLI("app", "stop", "idle", "--wait")
 		c.open("apps/idle")
 		c.b.shows(state("Stopped"))
@@ -165,14 +166,16 @@ func TestConsole_DialogsDoWhatTheySay(t *testing.T) {
 func TestConsole_PagesHideNothing(t *testing.T) {
 	c := newEditPages(t)
 	c.b.do(chromedp.EmulateViewport(1280, 900))
-	c.mutate(`registerService(input: {name: "shop", address: "127.0.0.1", port: 1, checks: [{name: "a", kind: TCP, interval: "1s"}]})`)
+	c.mutate(`registerService(input: {name: "shop", address: "127.0.0.1", port: 1,
+		checks: [{name: "a", kind: TCP, interval: "1s"}]})`)
 
 	c.step("the search of changes finds a cause", c.b, func(*testing.T) {
 		c.open("changes")
 		c.b.shows("tbody tr", "problem")
 		c.b.fill("Search", "connection refused")
 		c.b.await(`location.hash.includes("refused")`)
-		c.b.await(`[...document.querySelectorAll("tbody tr")].some(row => /problem.*connection refused/s.test(row.innerText))`)
+		c.b.await(`[...document.querySelectorAll("tbody tr")]
+			.some(row => /problem.*connection refused/s.test(row.innerText))`)
 		c.b.await(`!document.querySelector("tbody").innerText.includes("light1")`)
 	})
 
@@ -245,7 +248,8 @@ func TestConsole_PagesHideNothing(t *testing.T) {
 
 	c.step("a key for some nodes sees no targets", c.b, func(t *testing.T) {
 		var made struct{ CreateAccessKey struct{ Text string } }
-		c.ask(&made, `mutation { createAccessKey(input: {name: "rack", role: VIEWER, scope: {nodes: ["light1"]}}) { text } }`, nil)
+		c.ask(&made, `mutation { createAccessKey(input: {name: "rack", role: VIEWER, scope: {nodes: ["light1"]}}) {
+			text } }`, nil)
 		keyFile := filepath.Join(t.TempDir(), "key")
 		must(t, os.WriteFile(keyFile, []byte(made.CreateAccessKey.Text), 0o600))
 		b := newBrowser(t)

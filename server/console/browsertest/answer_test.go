@@ -82,7 +82,8 @@ func TestPlayground_ShowsAnAnswerThatArrivesInAnotherTab(t *testing.T) {
 		if (request[1].body.includes("query Find")) await new Promise(go => window.release = go);
 		return answer;
 	})(fetch), true`
-	do(t, ctx, visitPlayground(site.addr), holds(holdAnswer), openTab("Find"), chromedp.Click(execute), holds("!!window.release"))
+	do(t, ctx, visitPlayground(site.addr), holds(holdAnswer), openTab("Find"), chromedp.Click(execute),
+		holds("!!window.release"))
 
 	do(t, ctx, openTab("Look"), holds("release(), true"), chromedp.Click(execute), shows(response, "clusterHealth"))
 
@@ -101,7 +102,8 @@ func TestPlayground_HistoryOpensANewTab(t *testing.T) {
 
 	do(t, ctx, tabHas("mutation ReportCritical"), shows(chosenName, "ReportCritical"))
 	screenshot(t, ctx, "history")
-	if names := value[[]string](t, ctx, tabNames); !slices.Equal(names[len(names)-2:], []string{"Mine", "ReportCritical"}) {
+	names := value[[]string](t, ctx, tabNames)
+	if !slices.Equal(names[len(names)-2:], []string{"Mine", "ReportCritical"}) {
 		t.Errorf("the tabs are %q, want Mine and ReportCritical at the end", names)
 	}
 }

@@ -1,5 +1,5 @@
-// An answer on screen always belongs to the operation that the run button names. By itself, GraphiQL keeps an answer when
-// the user chooses another operation, and drops one that arrives after the user has left its tab.
+// An answer on screen always belongs to the operation that the run button names. By itself, GraphiQL keeps an answer
+// when the user chooses another operation, and drops one that arrives after the user has left its tab.
 import { useGraphiQL, useGraphiQLActions } from '@graphiql/react';
 import { formatError, formatResult, type TransportResponse } from '@graphiql/toolkit';
 import { type ReactNode, useEffect, useLayoutEffect, useSyncExternalStore } from 'react';

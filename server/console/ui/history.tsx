@@ -52,5 +52,6 @@ function History(): ReactNode {
   );
 }
 
-// historyPlugin replaces GraphiQL's history, whose entries overwrite the open tab. It needs a HistoryStore in the editor.
+// historyPlugin replaces GraphiQL's history, whose entries overwrite the open tab. It needs a HistoryStore in the
+// editor.
 export const historyPlugin: GraphiQLPlugin = { title: 'History', icon: HistoryIcon, content: History };

@@ -85,8 +85,8 @@ export const shownCommand = (words: string[]): string =>
 
 const plainText = /^[\p{L}\p{M}\p{N}_@%+=:,./-]*$/u;
 
-// parseCommand splits a command line that consists of plain or quoted words, so that it also works in an image without a
-// shell. For any other line, the result runs a shell.
+// parseCommand splits a command line that consists of plain or quoted words, so that it also works in an image without
+// a shell. For any other line, the result runs a shell.
 export function parseCommand(line: string): string[] {
   const inShell = ['/bin/sh', '-c', line];
   if (isAssignment(line.trim())) return inShell;

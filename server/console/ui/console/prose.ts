@@ -9,7 +9,8 @@ const states =
   'CORDONED DRAINING DRAINED DOWN UNSTABLE WITHHELD IDLE';
 const constant = new RegExp(`\\b(?:is|are|was|still|been) (?:${states.replaceAll(' ', '|')})\\b`, 'g');
 
-// prose writes the states in a sentence of the server as words, and its times in the reader's zone. It leaves the output on further lines as it is.
+// prose writes the states in a sentence of the server as words, and its times in the reader's zone. It leaves the
+// output on further lines as it is.
 export const prose = (text: string): string =>
   text.replace(/.*/, (line) =>
     line

@@ -73,7 +73,7 @@ function useLoaded<T>(
 function useOperation<R, V>(op: Operation<R, V> | undefined, variables: V, reload: Reload): Loaded<R> {
   const { client, at } = useConsole();
   const load = async (): Promise<R | undefined> =>
-    op && isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
+    op && isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // a refusal would be audited
   return useLoaded(op?.text + JSON.stringify(variables), load, reload);
 }
 

@@ -13,7 +13,8 @@ interface Request {
   input: Record<string, unknown>;
 }
 
-// useEffects asks the server what a mutation would stop, replace or delete. The console has no such sentences of its own.
+// useEffects asks the server what a mutation would stop, replace or delete. The console has no such sentences of its
+// own.
 function useEffects({ mutation, input }: Request): Loaded<string[]> {
   const loaded = useQuery(PlanMutation, { name: fieldOf(mutation), input });
   return { ...loaded, data: loaded.data?.planMutation ?? undefined };
@@ -32,8 +33,8 @@ export function Effects(request: Request): ReactNode {
   return loaded.data ? <Sentences of={loaded.data} /> : <Trouble of={loaded} />;
 }
 
-// Confirm is the dialog before a destructive mutation. It can be submitted only when it shows the mutation's effects. If
-// these have changed by then, it shows the new ones instead of sending the mutation.
+// Confirm is the dialog before a destructive mutation. It can be submitted only when it shows the mutation's effects.
+// If these have changed by then, it shows the new ones instead of sending the mutation.
 export function Confirm({ mutation, input, children, ...dialog }: Request & AskProps): ReactNode {
   const { client } = useConsole();
   const loaded = useEffects({ mutation, input });

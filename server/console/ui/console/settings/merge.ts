@@ -1,8 +1,8 @@
 // Merges the edits of the user with what somebody else has stored meanwhile. Each function takes three forms of one
 // thing: `from` is what the user began with, `mine` what the user has made of it, and `theirs` what is stored now.
 //
-// A form is merged field by field, a list row by row, and a row cell by cell. Only what both have changed differently is
-// a conflict. For example, if the user adds the label `team` and somebody else adds `tier`, the result has both.
+// A form is merged field by field, a list row by row, and a row cell by cell. Only what both have changed differently
+// is a conflict. For example, if the user adds the label `team` and somebody else adds `tier`, the result has both.
 import { names, settings } from './catalog';
 import { type Draft, type Drafts, type Edits, type Row, same } from './draft';
 import { list, type Setting, text } from './setting';

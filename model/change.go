@@ -452,7 +452,10 @@ func (FormerEpoch) TableName() string { return "former_epochs" }
 
 // Sequences returns the names of all id sequences.
 func Sequences() []string {
-	return []string{InstanceSequence, ServiceSequence, KeySequence, TokenSequence, AppSequence, VolumeJobSequence}
+	return []string{
+		InstanceSequence, ServiceSequence, KeySequence, TokenSequence, AppSequence, VolumeJobSequence,
+		MaintenanceSequence,
+	}
 }
 
 // Retention determines how much of the change log is retained. All limits apply.

@@ -189,8 +189,6 @@ type ProjectVersion struct {
 	Verdict *VersionVerdict `json:"verdict,omitempty"`
 	// Pages is the evidence for Verdict. It is not part of the API.
 	Pages VersionPages `json:"pages,omitzero"`
-	// Visitors is further evidence for Verdict. It is not part of the API.
-	Visitors VersionVisitors `json:"visitors,omitzero"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.

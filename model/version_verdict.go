@@ -1,7 +1,5 @@
 package model
 
-import "time"
-
 // VersionVerdict says whether the front pages of a project work in one of its versions.
 type VersionVerdict struct {
 	Result VersionResult `json:"result"`
@@ -19,13 +17,13 @@ type VersionResult string
 const (
 	VersionPending      VersionResult = "PENDING" // the rollout has not ended, or a failing page still has time
 	VersionWorked       VersionResult = "WORKED"
-	VersionBroken       VersionResult = "BROKEN"       // a front page or a domain that used to work fails
+	VersionBroken       VersionResult = "BROKEN"       // a front page that used to work fails
 	VersionInconclusive VersionResult = "INCONCLUSIVE" // the server could not tell, as when no front page has worked
 )
 
 // VersionPages is what the server knows about the front pages of a version.
 type VersionPages struct {
-	// Baseline has the pages that have to work, by NAME[/PATH].
+	// Baseline has the pages that have to work, by NAME[/PATH], or by a name such as "port 8000".
 	Baseline map[string]WorkingPage `json:"baseline,omitempty"`
 	// Running has the apps that ran while these pages worked, sorted.
 	Running []string `json:"running,omitempty"`
@@ -35,19 +33,6 @@ type VersionPages struct {
 	KeepsBaseline bool `json:"keepsBaseline,omitempty"`
 	// Failing reports that a page of Baseline has failed since the rollout, and has not recovered.
 	Failing bool `json:"failing,omitempty"`
-}
-
-// VersionVisitors is what the server knows about the requests of visitors to a version.
-type VersionVisitors struct {
-	// Served has the domains that were served before its rollout, as NAME[/PATH], sorted.
-	Served []string `json:"served,omitempty"`
-	// Until ends the time in which their server errors break the version. It is zero before the first verdict, and for
-	// a version that has changed no release.
-	Until time.Time `json:"until,omitzero"`
-	// Failing is the domain that has broken the version; empty for none.
-	Failing string `json:"failing,omitempty"`
-	// FrontVerdict is the verdict on its front pages, which holds again when Failing has recovered.
-	FrontVerdict *VersionVerdict `json:"frontVerdict,omitempty"`
 }
 
 // WorkingPage is the last good answer of a front page. For an API, that may be 401, 403 or 404.

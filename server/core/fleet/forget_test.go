@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/liveness"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -91,5 +92,23 @@ func TestForgetNode_NeedsConsentUntilTheNodeIsPruned(t *testing.T) {
 		fixture.WantText(t, err, "the data in its volumes (rows)")
 		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "with-data", "NODE_IN_USE:with-data")
 		fixture.NoError(t, err)
+	})
+}
+
+func TestNodes_ListsRemovedNodesOnRequestUntilTheyAreForgotten(t *testing.T) {
+	t.Parallel()
+	fixture.WithCluster(t, []int{4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
+		count := func(status ...model.NodeStatus) int {
+			page, err := f.Fleet.Nodes(state.Everything, &model.NodeFilter{Status: status}, model.PageInput{})
+			fixture.NoError(t, err)
+			return len(page.Edges)
+		}
+
+		fixture.NoError(t, fixture.ErrOf3(f.Fleet.RemoveNode(fixture.Ctx, "n2")))
+
+		fixture.Equal(t, "listed nodes", 1, count())
+		fixture.Equal(t, "removed nodes", 1, count(model.Removed))
+		fixture.NoError(t, fixture.ErrOf3(f.Fleet.ForgetNode(fixture.Ctx, "n2")))
+		fixture.Equal(t, "removed nodes after forgetting", 0, count(model.Removed))
 	})
 }

@@ -61,6 +61,9 @@ function MaintenanceForm({ of, own }: { of: Service; own: Own }): ReactNode {
   const [openedAt] = useState(() => cluster.now());
   const read = async (): Promise<Own | undefined> => {
     const present = ownOf(await client.run(api.MaintenancesOfService, { id: of.id }));
+    if (!own.maintenance && present?.maintenance) {
+      throw new Error('somebody else has started a maintenance meanwhile. To change it, open this dialog again');
+    }
     const hasEnded = own.maintenance && !present?.maintenance;
     return hasEnded ? undefined : present;
   };

@@ -25,7 +25,7 @@ const choices: Record<string, [string, TimelineFilter]> = {
       Secrets: ['SECRET'],
       Nodes: ['NODE'],
       Instances: ['INSTANCE'],
-      Services: ['SERVICE'],
+      Services: ['SERVICE', 'MAINTENANCE'],
       Volumes: ['VOLUME', 'VOLUME_JOB'],
       Images: ['IMAGE'],
       Entries: ['REGISTRATION'],

@@ -8,10 +8,12 @@ import { Page, type Source } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { useRoute } from '../route';
 import { Feed } from '../service/feed';
+import { Maintenances } from '../service/maintenances';
 import { Status } from '../service/status';
 
 function sourceOf(tab: string | null): Source {
   if (tab === 'list') return { op: api.ServiceList, command: 'muster service list' };
+  if (tab === 'maintenances') return { op: api.MaintenanceList, command: 'muster maintenance list' };
   if (tab === 'feed') return { op: api.Feed, command: 'muster registration query' };
   return { op: api.ServiceGroups, command: 'muster service uptime' };
 }
@@ -37,6 +39,7 @@ export function ServicesPage(): ReactNode {
         parts={{
           Status: !at && <Status />,
           List: <Lines kind="SERVICE" noun="service" empty="There are no services." />,
+          Maintenances: !at && <Maintenances />,
           Feed: !at && seesFeed && <Feed />,
         }}
       />

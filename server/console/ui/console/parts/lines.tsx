@@ -25,10 +25,12 @@ const name: Column<Line> = {
   ),
 };
 const state: Column<Line> = { title: 'State', cell: (l) => <State of={l} /> };
+// The state already says that an object is well.
+const reasonOf = (l: Line): string => (l.severity === 'OK' && l.kind !== 'APP' ? '' : l.reason);
 const reason: Column<Line> = {
   title: 'Reason',
   long: true,
-  cell: (l) => l.reason && <bdi className="clamp">{prose(l.reason)}</bdi>,
+  cell: (l) => reasonOf(l) && <bdi className="clamp">{prose(l.reason)}</bdi>,
 };
 const node: Column<Line> = { title: 'Node', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
 const image: Column<Line> = { title: 'Image', wide: true, cell: (l) => <bdi className="clamp">{l.image}</bdi> };
@@ -119,7 +121,7 @@ export function Lines({ kind, noun, where, replicas, search, empty }: Props): Re
   const page = Math.max(Math.min(asked, pages - 1), 0);
   const rows = found.slice(page * pageSize, (page + 1) * pageSize);
   const ofKind = columns[replicas ? 'REPLICA' : kind];
-  const hasReason = rows.some((line) => line.reason);
+  const hasReason = rows.some(reasonOf);
   const isOutside = kind === 'SERVICE' && rows.every((line) => !line.instanceId && !line.nodeId);
   const labels = useLabels(kind, rows);
   const shared = sharedNames(rows, all).join('\n'); // a text, so that the columns stay the same objects

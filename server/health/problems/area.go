@@ -137,13 +137,12 @@ func (r *Area) judge(ctx context.Context, poll bool) {
 			due[u] = true
 		}
 	}
-	explain.AddChanged(e.View, work.Changes, due)
 	if work.All {
 		for u := range explain.Units(e.View) {
 			due[u] = true
 		}
 	}
-	explain.AddGroups(e.View, work.Changes, due, r.pass.Groups)
+	explain.AddAffected(e.View, work.Changes, due, r.pass.Groups)
 	r.pass.All = r.pass.All || work.All
 	r.pass.Polled = r.pass.Polled || poll
 	if r.judgeUnits(e, due) || poll {

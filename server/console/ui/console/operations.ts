@@ -310,6 +310,7 @@ export type ServiceGroupFilter = {
   name?: string | null | undefined;
   search?: string | null | undefined;
   severity?: Array<Severity> | null | undefined;
+  labels?: Record<string, string> | null | undefined;
   withRemoved?: boolean | null | undefined;
 };
 
@@ -346,7 +347,8 @@ export type ChangeKind =
   | 'PROJECT_VARIABLE'
   | 'PROJECT_COPY'
   | 'REHEARSAL'
-  | 'PROJECT_FOLLOWING';
+  | 'PROJECT_FOLLOWING'
+  | 'MAINTENANCE';
 
 export type DifferenceKind = 'ADDED' | 'CHANGED' | 'DELETED';
 
@@ -3373,6 +3375,64 @@ export type SecretVersionQueryVariables = Exact<{
 
 export type SecretVersionQuery = { secret: { version: number; updatedBy: string } | null };
 
+export type MaintenanceTermsFragment = {
+  id: string;
+  reason: string;
+  since: string;
+  until: string | null;
+  byRegistrar: boolean;
+  target: { serviceId: string | null; nodeId: string | null; selector: Record<string, string> | null };
+};
+
+export type MaintenanceListQueryVariables = Exact<{
+  after?: string | null | undefined;
+}>;
+
+export type MaintenanceListQuery = {
+  maintenances: {
+    nodes: Array<{
+      id: string;
+      reason: string;
+      since: string;
+      until: string | null;
+      byRegistrar: boolean;
+      services: { totalCount: number; nodes: Array<{ id: string; name: string }> };
+      target: { serviceId: string | null; nodeId: string | null; selector: Record<string, string> | null };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor: string | null };
+  } | null;
+};
+
+export type MaintenancesOfServiceQueryVariables = Exact<{
+  id: string | number;
+}>;
+
+export type MaintenancesOfServiceQuery = {
+  service: { settingsVersion: string } | null;
+  maintenances: {
+    nodes: Array<{
+      id: string;
+      reason: string;
+      since: string;
+      until: string | null;
+      byRegistrar: boolean;
+      target: { serviceId: string | null; nodeId: string | null; selector: Record<string, string> | null };
+    }>;
+  } | null;
+};
+
+export type EndMaintenanceMutationVariables = Exact<{
+  id: string | number;
+}>;
+
+export type EndMaintenanceMutation = { endMaintenance: { remaining: Array<{ id: string }> | null } | null };
+
+export type EndNodeMaintenanceMutationVariables = Exact<{
+  id: string | number;
+}>;
+
+export type EndNodeMaintenanceMutation = { setMaintenance: { remaining: Array<{ id: string }> | null } | null };
+
 export type CountsFragment = {
   total: number;
   ok: number;
@@ -4702,6 +4762,26 @@ export const SecretVersion: Operation<SecretVersionQuery, SecretVersionQueryVari
   text: 'query SecretVersion($name: ID!) {\n  secret(id: $name) {\n    version\n    updatedBy\n  }\n}',
   past: null,
   role: 'VIEWER',
+};
+export const MaintenanceList: Operation<MaintenanceListQuery, MaintenanceListQueryVariables> = {
+  text: 'fragment MaintenanceTerms on Maintenance {\n  id\n  reason\n  since\n  until\n  byRegistrar\n  target {\n    serviceId\n    nodeId\n    selector\n  }\n}\n\nquery MaintenanceList($after: String) {\n  maintenances(first: 50, after: $after) {\n    nodes {\n      ...MaintenanceTerms\n      services(first: 5) {\n        totalCount\n        nodes {\n          id\n          name\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const MaintenancesOfService: Operation<MaintenancesOfServiceQuery, MaintenancesOfServiceQueryVariables> = {
+  text: 'fragment MaintenanceTerms on Maintenance {\n  id\n  reason\n  since\n  until\n  byRegistrar\n  target {\n    serviceId\n    nodeId\n    selector\n  }\n}\n\nquery MaintenancesOfService($id: ID!) {\n  service(id: $id) {\n    settingsVersion\n  }\n  maintenances(serviceId: $id, first: 100) {\n    nodes {\n      ...MaintenanceTerms\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const EndMaintenance: Operation<EndMaintenanceMutation, EndMaintenanceMutationVariables> = {
+  text: 'mutation EndMaintenance($id: ID!) {\n  endMaintenance(input: { id: $id }) {\n    remaining {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'REGISTRAR',
+};
+export const EndNodeMaintenance: Operation<EndNodeMaintenanceMutation, EndNodeMaintenanceMutationVariables> = {
+  text: 'mutation EndNodeMaintenance($id: ID!) {\n  setMaintenance(input: { nodeId: $id, end: true }) {\n    remaining {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'REGISTRAR',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
   text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',

@@ -187,14 +187,16 @@ func (t RouteTrial) Record(v View, w *Writes, failure string, now time.Time) err
 func (u *Update) FinishAtOnce(v View, w *Writes, o Ordering) []model.Warning {
 	wanted := routesOf(v, u.project, u.keys)
 	request := order.Request{
-		Services:    map[model.AppID]order.Service{},
-		Before:      order.Routes{},
-		Wanted:      order.Routes{},
-		TriesRoutes: o.TriesRoutes,
+		Services: map[model.AppID]order.Service{},
+		Before:   order.Routes{},
+		Wanted:   order.Routes{},
 	}
 	for key, old := range u.beforeWithNewPorts(v, wanted) {
 		if order.IsRetargeted(old, wanted[key]) {
-			request.Services[old.AppID] = order.Service{Runs: u.former[old.AppID].runs}
+			request.Services[old.AppID] = order.Service{
+				Runs:      u.former[old.AppID].runs,
+				IsAskable: o.TriesRoutes && ChooseReplica(v, old.AppID) != nil,
+			}
 			request.Before[key], request.Wanted[key] = old, wanted[key]
 		}
 	}

@@ -14,8 +14,6 @@ type Request struct {
 	Services map[model.AppID]Service
 	// Before has the routes that visitors get, and Wanted those that they get in the end.
 	Before, Wanted Routes
-	// TriesRoutes reports that the caller can request pages. Otherwise no change waits for a [Trial].
-	TriesRoutes bool
 }
 
 // Service is an app as far as the order depends on it.
@@ -29,6 +27,7 @@ type Service struct {
 	Changes   bool // that release is not proven yet
 	HasRun    bool // a rollout has completed before
 	Runs      bool // it has a replica, even one that fails its check or is on a silent node
+	IsAskable bool // the caller can request pages from such a replica
 	IsOneShot bool
 	IsPruned  bool
 }

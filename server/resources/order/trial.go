@@ -52,7 +52,8 @@ func originOf(login string) string {
 // planTrial applies rule 9 to an address.
 func (p *planner) planTrial(address string) Trial {
 	old, wanted := p.Routes[address], p.wanted[address]
-	if !p.TriesRoutes || !IsRetargeted(old, wanted) || !p.Services[old.AppID].Runs {
+	from := p.Services[old.AppID]
+	if !IsRetargeted(old, wanted) || !from.Runs || !from.IsAskable {
 		return Trial{}
 	}
 	isTriedByRollout := old.AppID != wanted.AppID && p.changes(wanted.AppID)

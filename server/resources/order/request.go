@@ -412,10 +412,12 @@ func (p *planner) isNeededByOthers(pruned, successor model.AppID) bool {
 // planEnd applies rule 6.
 func (p *planner) planEnd() {
 	var awaited, changed, added []model.AppID
+	var hasRun bool
 	for _, id := range slices.Sorted(maps.Keys(p.Services)) {
 		s := p.Services[id]
 		if s.IsAwaited {
 			awaited = append(awaited, id)
+			hasRun = hasRun || s.HasRun
 		}
 		if s.Changes {
 			changed = append(changed, id)
@@ -424,7 +426,10 @@ func (p *planner) planEnd() {
 			added = append(added, id)
 		}
 	}
-	p.Plan.Lifting = Condition{Clean: awaited, Proven: added}
+	p.Plan.Lifting = Condition{Clean: awaited}
+	if hasRun { // otherwise the project has never run, and there is no site to keep as it is
+		p.Plan.Lifting.Proven = added
+	}
 	p.Plan.Pruning = Condition{Clean: awaited, Proven: changed}
 }
 

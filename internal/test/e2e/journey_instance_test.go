@@ -2,13 +2,13 @@ package e2e_test
 
 import "strings"
 
-// breakACheck registers a service whose check cannot run, and finds it by its severity.
+// breakACheck registers a service whose check cannot run, and finds it by its severity. Its instance stays OK.
 func (j *journey) breakACheck() {
 	j.muster("service", "register", "queue", "--instance", "worker", "--check", "name=c,kind=exec,command=/no/such/program")
 	until(j.t, "the service is critical", func() bool {
 		return strings.Contains(j.muster("service", "list", "--filter", "severity=critical"), "its check c is UNKNOWN")
 	})
-	says(j.t, j.muster("instance", "list", "--filter", "severity=warning"), "worker")
+	says(j.t, j.muster("instance", "list", "--filter", "severity=ok"), "worker")
 }
 
 // keepAnInstance resizes and protects an instance, and repairs its disk after that has kept it from starting.

@@ -59,7 +59,7 @@ func editingDialogs() []editingDialog {
 			want: settings{"service.checks.0.interval": "3s", "service.checks.0.timeout": "3s"},
 		},
 		{
-			component: "MaintenanceDialog", page: "services/svc-1", buttons: []string{"Maintenance"},
+			component: "MaintenanceForm", page: "services/svc-1", buttons: []string{"Maintenance"},
 			object: editedService,
 			theirs: `setMaintenance(input: {serviceId: "shop", reason: "dsik", duration: "72h"})`,
 			field:  "Reason", value: "disk",

@@ -67,21 +67,28 @@ func checkOnePortForm(single *Published, list []PortMapping) error {
 	return InvalidField("publish", "there is a list of ports too; move this port into the list")
 }
 
-// resolvePorts completes the list of ports, and derives Port and Publish from it. given is the port of the original
-// input; in.Port may be the image's by now. A list that Port and Publish describe completely is dropped, so that both
-// spellings give the same release, which every agent can run.
-func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error {
+// portSettings are the port of a service, and the node ports that lead to it in either of their two forms.
+type portSettings struct {
+	port     int
+	publish  *Published
+	mappings []PortMapping
+}
+
+// resolve completes the mappings, and derives port and publish from them. given is the port of the original input;
+// s.port may be the image's by now. A list that port and publish describe completely is dropped, so that both spellings
+// give the same release, which every agent can run.
+func (s *portSettings) resolve(given int, exposed []ImagePort) error {
 	if given == NoPort {
-		in.Port = 0
+		s.port = 0
 	}
-	ports := slices.Clone(in.Runtime.Ports)
+	ports := slices.Clone(s.mappings)
 	if len(ports) == 0 {
 		return nil
 	}
-	if err := first(checkPorts("runtime.ports", ports), checkOnePortForm(in.Publish, ports)); err != nil {
+	if err := first(checkPorts("runtime.ports", ports), checkOnePortForm(s.publish, ports)); err != nil {
 		return err
 	}
-	sameNumbers := len(ports) > 1 && keepsNumbers(ports, in.Port, exposed)
+	sameNumbers := len(ports) > 1 && keepsNumbers(ports, s.port, exposed)
 	for i := range ports {
 		m := &ports[i]
 		m.Count = m.Size()
@@ -89,20 +96,28 @@ func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error
 		if sameNumbers || m.Count > 1 {
 			m.Target = cmp.Or(m.Target, m.Port)
 		}
-		if m.Target = cmp.Or(m.Target, in.Port); m.Target == 0 {
+		if m.Target = cmp.Or(m.Target, s.port); m.Target == 0 {
 			return InvalidField(fmt.Sprintf("runtime.ports[%d]", i),
 				"there is no port to forward to; give a target, as in 80:8080")
 		}
 	}
 	if given == 0 {
-		in.Port = ports[0].Target
+		s.port = ports[0].Target
 	}
-	in.Publish = publishedFor(ports, in.Port)
-	if len(ports) == 1 && ports[0].Count == 1 && !ports[0].Public && in.Publish != nil {
+	s.publish = publishedFor(ports, s.port)
+	if len(ports) == 1 && ports[0].Count == 1 && !ports[0].Public && s.publish != nil {
 		ports = nil
 	}
-	in.Runtime.Ports = ports
+	s.mappings = ports
 	return nil
+}
+
+// resolvePorts applies portSettings.resolve to the input.
+func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error {
+	ports := portSettings{in.Port, in.Publish, in.Runtime.Ports}
+	err := ports.resolve(given, exposed)
+	in.Port, in.Publish, in.Runtime.Ports = ports.port, ports.publish, ports.mappings
+	return err
 }
 
 // keepsNumbers reports whether the mappings without a target lead to their own numbers instead of the service's port.

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"reflect"
 	"strings"
 
@@ -88,6 +89,10 @@ func (c canonicalizer) fieldsOf(v reflect.Value) map[string]any {
 			continue
 		}
 		field := v.Field(i)
+		if v.Type().Field(i).Anonymous && field.Type() == reflect.TypeFor[model.ServiceSettings]() {
+			maps.Copy(fields, c.fieldsOf(field)) // stored hashes have these settings among the input's own fields
+			continue
+		}
 		fallback := reflect.Zero(field.Type())
 		if hasDefaults {
 			fallback = implied.Field(i)

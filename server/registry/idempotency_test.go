@@ -35,6 +35,7 @@ func TestCanonicalInput(t *testing.T) {
 		"an empty word":       {model.DeployServiceInput{Command: []string{"echo", ""}}, `{"command":["echo",""]}`},
 		"any free port":       {model.DeployServiceInput{Publish: &model.Published{Protocol: model.TCP}}, `{"publish":{}}`},
 		"a moment":            {model.CreateAccessKeyInput{ExpiresAt: new(time.Unix(0, 0).UTC())}, `{"expiresAt":"1970-01-01T00:00:00Z"}`},
+		"embedded settings":   {model.RegisterServiceInput{Name: "db", Port: 5432, Labels: model.Map{"a": "1"}}, `{"labels":{"a":"1"},"name":"db","port":5432}`},
 		"defaults in a list":  {model.RegisterServiceInput{Checks: []model.Check{{Tries: 1}, {Tries: 2}}}, `{"checks":[{"failAfter":0,"interval":0,"passAfter":0},{"failAfter":0,"interval":0,"passAfter":0,"tries":2}]}`},
 	} {
 		if got := canonicalInput(c.input); got != c.want {

@@ -38,6 +38,13 @@ type View struct {
 	read  *atomic.Int64 // counts the rows that are read; nil: they are not counted
 }
 
+// Unrestricted returns the same state without the caller's scope. A rule reads through it when the answer must not depend
+// on who asks: a port is taken even if the caller cannot see the service that has it.
+func (v View) Unrestricted() View {
+	v.Scope = Everything
+	return v
+}
+
 func (v View) count() {
 	if v.read != nil {
 		v.read.Add(1)

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/core/heartbeats"
+	"github.com/muster-cloud/muster/server/resources/agentcalls"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 	"github.com/muster-cloud/muster/server/resources/network"
 )
@@ -23,6 +24,7 @@ type Area struct {
 	network    *network.Area
 	heartbeats *heartbeats.Area
 	catalog    *catalog.Area
+	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
 
 	CheckOutputs checkOutputs
@@ -37,6 +39,7 @@ type Areas struct {
 	Network    *network.Area
 	Heartbeats *heartbeats.Area
 	Catalog    *catalog.Area
+	AgentCalls *agentcalls.Area
 	Fleet      *fleet.Area
 }
 
@@ -47,6 +50,7 @@ func New(c *base.Core, uses Areas) *Area {
 		network:    uses.Network,
 		heartbeats: uses.Heartbeats,
 		catalog:    uses.Catalog,
+		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
 	}
 }

@@ -1,4 +1,4 @@
-package nodesync
+package services
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/core/services"
 	"github.com/muster-cloud/muster/server/resources/agentcalls"
 )
 
@@ -23,13 +22,19 @@ const (
 	firstDeliveryPause, longestDeliveryPause = 2 * time.Millisecond, 100 * time.Millisecond
 )
 
-// DeliverCheck is ReportCheck, but retries while the checks of a registered service are about to begin. So a program
-// can report as soon as it has registered, or has updated its checks.
-func (r *Area) DeliverCheck(ctx context.Context, input model.ReportCheckInput) (*model.Service, error) {
+// ReportRecorder records a report for a service whose checks the server runs. Package external has one.
+type ReportRecorder func(context.Context, model.ServiceID, model.ReportCheckInput) (*model.Service, error)
+
+// ReportCheck passes the result of a service's own TTL check to whoever runs its checks: the server, or its agent.
+// It retries while the checks of a registered service are about to begin, so a program can report as soon as it has
+// registered, or has updated its checks. UNAVAILABLE: the agent is not connected; retry.
+func (r *Area) ReportCheck(
+	ctx context.Context, input model.ReportCheckInput, record ReportRecorder,
+) (*model.Service, error) {
 	pauses := delay.Backoff{First: firstDeliveryPause, Max: longestDeliveryPause}
 	began := time.Now()
 	for {
-		service, err := r.ReportCheck(ctx, input)
+		service, err := r.deliverReport(ctx, input, record)
 		mayBeEarly := model.CodeOf(err) == model.NotFound || model.CodeOf(err) == model.Conflict
 		if !mayBeEarly || time.Since(began) >= assignmentTime || !r.awaitsItsChecks(ctx, input.ServiceID) {
 			return service, err
@@ -40,9 +45,10 @@ func (r *Area) DeliverCheck(ctx context.Context, input model.ReportCheckInput) (
 	}
 }
 
-// ReportCheck passes the result of a service's own TTL check to whoever runs its checks: the server, or its agent.
-// UNAVAILABLE: that agent is not connected; retry.
-func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*model.Service, error) {
+// deliverReport is one attempt of ReportCheck.
+func (r *Area) deliverReport(
+	ctx context.Context, input model.ReportCheckInput, record ReportRecorder,
+) (*model.Service, error) {
 	if err := input.Validate(); err != nil {
 		return nil, err
 	}
@@ -55,7 +61,7 @@ func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*
 		return nil, model.Errorf(model.NotFound,
 			"there is no service %q: if it was a lease that has expired, register it again", input.ServiceID)
 	}
-	if err := services.RequireOwnService(ctx, v, service); err != nil {
+	if err := RequireOwnService(ctx, v, service); err != nil {
 		return nil, err
 	}
 	isReportedCheck := func(check model.Check) bool { return check.Name == input.Check && check.Kind == model.TTLCheck }
@@ -63,7 +69,7 @@ func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*
 		return nil, model.InvalidField("check", "service %s has no TTL check %q", service.ID, input.Check)
 	}
 	if state.IsCheckedByServer(service) {
-		return r.external.ReportCheck(ctx, service.ID, input)
+		return record(ctx, service.ID, input)
 	}
 	if state.IsKeptByServer(service) {
 		return nil, model.Errorf(model.Conflict,
@@ -135,7 +141,7 @@ func (r *Area) findReportableService(ctx context.Context, idOrName string) (*mod
 	if principal.Role != model.Registrar {
 		return r.FindService(state.ScopeOf(ctx), idOrName)
 	}
-	if own, err := services.FindOwnLease(r.View(), principal, model.ServiceID(idOrName)); err == nil {
+	if own, err := FindOwnLease(r.View(), principal, model.ServiceID(idOrName)); err == nil {
 		return own, nil
 	}
 	service, err := r.FindService(state.Everything, idOrName)

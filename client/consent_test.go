@@ -145,7 +145,7 @@ func TestConsent_IsNotAskedTwiceAboutOneRisk(t *testing.T) {
 
 // A server of the last release reads only the input field acknowledge, and refuses an input that has it unexpectedly.
 func TestWithAcknowledge_AlsoFillsEachInputFieldOfTheLastRelease(t *testing.T) {
-	schema := schemaIn(t, lastRelease+"schema.graphqls")
+	schema := releasedSchema(t)
 	_, document := presentOperations(t)
 	s := &riskyServer{t: t}
 	c := reflect.ValueOf(serve(t, s, client.Options{}))

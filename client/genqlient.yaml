@@ -1,6 +1,8 @@
 # genqlient writes client/operations/generated.go from operations.graphql. Run
 # `make generate` after a change of either, or of the schema.
-schema: ../schema.graphqls
+schema:
+  - ../schema.graphqls
+  - ../graph/schema/*.graphqls
 operations:
   - operations.graphql
 generated: operations/generated.go

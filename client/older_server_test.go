@@ -19,15 +19,20 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/client/internal/olderschema"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
 // lastRelease is the directory with the schema and the operations of the last release.
 const lastRelease = "../internal/test/compat/baseline/"
 
-func schemaIn(t *testing.T, path string) *ast.Schema {
+func releasedSchema(t *testing.T) *ast.Schema {
 	t.Helper()
-	return gqlparser.MustLoadSchema(&ast.Source{Name: path, Input: read(t, path)})
+	schema, err := apischema.Read(os.DirFS(lastRelease))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return schema
 }
 
 func read(t *testing.T, path string) string {
@@ -75,7 +80,7 @@ func isOfAgent(o *ast.OperationDefinition) bool {
 // presentOperations returns the client's operations, with the definition of each field.
 func presentOperations(t *testing.T) (*ast.Schema, *ast.QueryDocument) {
 	t.Helper()
-	schema := schemaIn(t, "../schema.graphqls")
+	schema := apischema.Load()
 	document, err := gqlparser.LoadQueryWithRules(schema, read(t, "operations.graphql"), rules.NewDefaultRules())
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +94,7 @@ func TestAgentOperations_AreAcceptedByTheLastRelease(t *testing.T) {
 	// For each new operation: why the agent still works if the last release refuses it.
 	mayBeRefused := map[string]string{"ReadRemovedAppLogs": "without an answer, the node keeps all logs"}
 
-	released := schemaIn(t, lastRelease+"schema.graphqls")
+	released := releasedSchema(t)
 	_, present := presentOperations(t)
 	checked := 0
 	for _, o := range present.Operations {
@@ -123,7 +128,7 @@ func TestAgentInputs_AreKnownToTheLastRelease(t *testing.T) {
 		"AnswerAgentRequestInput.firstGeneration": "only for a request with acrossStarts",
 	}
 
-	released := schemaIn(t, lastRelease+"schema.graphqls")
+	released := releasedSchema(t)
 	schema, present := presentOperations(t)
 	seen := map[string]bool{}
 	var check func(name string)
@@ -168,7 +173,7 @@ func TestOperations_SelectNoDeprecatedField(t *testing.T) {
 // withoutNodeReason returns the present schema without one field that the client selects.
 func withoutNodeReason(t *testing.T) *ast.Schema {
 	t.Helper()
-	schema := schemaIn(t, "../schema.graphqls")
+	schema := apischema.Load()
 	removeField(schema, "Node", "reason")
 	return schema
 }

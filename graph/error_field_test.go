@@ -9,7 +9,7 @@ import (
 
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 )
 
 // A form shows an error beside the input that extensions.field names. So whichever optional value of a query or
@@ -32,7 +32,7 @@ func TestErrors_NameTheirFieldByItsPathInTheInput(t *testing.T) {
 			"VolumeMountInput.name": "a", "CheckInput.kind": "HTTP",
 		}
 		named, reported := 0, map[string]bool{}
-		for _, optional := range optionalValuesOf(generated.ParseSchema()) {
+		for _, optional := range optionalValuesOf(apischema.Load()) {
 			of := optional.path[len(optional.path)-1].of
 			wrong, hasWrong := wrongValues[of.Name()]
 			if !hasWrong || optional.operation == "subscription" || len(optional.fields) > 1 {

@@ -1,26 +1,17 @@
 package graph_test
 
-import (
-	"testing"
+import "testing"
 
-	"github.com/muster-cloud/muster/graph/generated"
-)
+// The server sends one response to a query. So the fields of a deferred fragment are in that response, although their
+// resolvers could run later.
+func TestExecutor_AnswersDeferredFieldsAtOnce(t *testing.T) {
+	api := newAPI(t)
+	api.registerNode(t, "a")
 
-// A program may use the generated executor without package graph. The executor then loads the whole schema by itself.
-func TestExecutor_LoadsTheSchemaIfItsConfigHasNone(t *testing.T) {
-	executor := generated.NewExecutableSchema(generated.Config{})
+	data := api.mustExecute(t, `{
+		node(id: "a") { id ... @defer { instances { totalCount } } }
+		... @defer { nodes { totalCount } }
+	}`)
 
-	wantEqual(t, "the number of types", len(generated.ParseSchema().Types), len(executor.Schema().Types))
-}
-
-// The generated executor takes the cost of a field from the function that its configuration has for that field.
-func TestExecutor_UsesTheComplexityFunctionsOfItsConfig(t *testing.T) {
-	const costOfID, costOfSubfields = 7, 0
-	var config generated.Config
-	config.Complexity.Node.ID = func(int) int { return costOfID }
-	executor := generated.NewExecutableSchema(config)
-
-	cost, _ := executor.Complexity(t.Context(), "Node", "id", costOfSubfields, nil)
-
-	wantEqual(t, "the cost of Node.id", costOfID, cost)
+	wantJSON(t, "the data", `{"node": {"id": "a", "instances": {"totalCount": 0}}, "nodes": {"totalCount": 1}}`, data)
 }

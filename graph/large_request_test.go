@@ -16,8 +16,8 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -29,7 +29,7 @@ func TestLargeRequest_IsAllowedByTheInputTypeAndTheRole(t *testing.T) {
 		Transport:        transport.Options{Limits: transport.Limits{Body: 1}}, // every request counts as large
 	})
 	api.caller = model.Principal{Name: "reader", Role: model.Viewer}
-	schema := generated.ParseSchema()
+	schema := apischema.Load()
 
 	// The reader sends each operation of the schema. One that may not be large gets the status 429 for its size. Any
 	// other must be forbidden to the reader.

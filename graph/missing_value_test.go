@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -82,7 +82,7 @@ func TestMissingValue_AnEmptyOneDoesNotMeanEverything(t *testing.T) {
 }
 
 func TestMissingValue_NoVersionCheckTakesAnEmptyVersion(t *testing.T) {
-	for name, definition := range generated.ParseSchema().Types {
+	for name, definition := range apischema.Load().Types {
 		field := definition.Fields.ForName("ifVersion")
 		if field != nil && strings.HasSuffix(name, "Input") && field.Directives.ForName("nonEmpty") == nil {
 			t.Errorf("%s.ifVersion lacks @nonEmpty", name)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -24,7 +24,7 @@ import (
 // the resolver must then get the same arguments as if the value were absent, including its default.
 func TestNull_MeansTheSameAsAbsent(t *testing.T) {
 	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
-	optionals := optionalValuesOf(generated.ParseSchema())
+	optionals := optionalValuesOf(apischema.Load())
 	if len(optionals) < 500 {
 		t.Fatalf("found %d optional values in the schema, want several hundred", len(optionals))
 	}
@@ -67,7 +67,7 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 			return string(state)
 		}
 
-		for _, optional := range optionalValuesOf(generated.ParseSchema()) {
+		for _, optional := range optionalValuesOf(apischema.Load()) {
 			selection, hasShortcut := selections[optional.fields[0].Name]
 			// Only the operation's own arguments matter, not those of the fields in its answer.
 			if !hasShortcut || len(optional.fields) > 1 {
@@ -95,7 +95,7 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 // An input with a default is optional, so generated clients send null for it. The validation would refuse that null if
 // the input's type were non-null.
 func TestNull_IsAcceptedByEachInputWithADefault(t *testing.T) {
-	for _, definition := range generated.ParseSchema().Types {
+	for _, definition := range apischema.Load().Types {
 		for _, field := range definition.Fields {
 			if field.DefaultValue != nil && field.Type.NonNull {
 				t.Errorf("%s.%s has a default, but refuses null", definition.Name, field.Name)

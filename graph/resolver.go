@@ -4,6 +4,7 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/server/registry"
 )
 
@@ -14,10 +15,10 @@ type Resolver struct{ registry *registry.Registry }
 // which a list's `changes` needs. Serve its subscriptions with graph/transport, which reads their arguments `since`
 // and `initial`.
 func NewSchema(r *registry.Registry) graphql.ExecutableSchema {
-	schema := portable(generated.ParseSchema())
+	schema := portable(apischema.Load())
 	rules := parseDeployerRules()
 	describeRoles(schema, rules)
-	return generated.NewExecutableSchema(generated.Config{
+	return generated.NewLimitedSchema(generated.Config{
 		Schema:    schema,
 		Resolvers: &Resolver{r},
 		Directives: generated.DirectiveRoot{

@@ -11,8 +11,8 @@ import (
 
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -118,7 +118,7 @@ func readEverything(t *testing.T, c *cluster, start, middle string) map[string]s
 		"stateAt":      {fmt.Sprintf("cursor: %q", middle)},
 		"difference":   {fmt.Sprintf("from: {cursor: %q}", start), fmt.Sprintf("from: {cursor: %q}", middle)},
 	}
-	schema, answers := generated.ParseSchema(), map[string]string{}
+	schema, answers := apischema.Load(), map[string]string{}
 	for _, field := range slices.DeleteFunc(slices.Clone(schema.Query.Fields), isClosedToViewers) {
 		if arguments[field.Name] == nil && !needsArguments(field) {
 			arguments[field.Name] = []string{""}

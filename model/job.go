@@ -8,7 +8,7 @@ const (
 	KindJobRun ChangeKind = "JOB_RUN"
 )
 
-// JobSettings say what a job runs, and when. See JobInput in schema.graphqls for the defaults.
+// JobSettings say what a job runs, and when. See JobInput in the schema for the defaults.
 type JobSettings struct {
 	Name        string        `json:"name"`
 	Project     string        `json:"project,omitzero"`
@@ -73,7 +73,7 @@ type Job struct {
 // JobRunStatus is the status of a JobRun.
 type JobRunStatus string
 
-// The statuses of a run; see schema.graphqls.
+// The statuses of a run; see the schema.
 const (
 	RunWaiting   JobRunStatus = "WAITING"
 	RunRunning   JobRunStatus = "RUNNING"

@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/image/archive"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -30,7 +31,7 @@ type projectCluster struct {
 }
 
 func newProjectCluster(t *testing.T) *projectCluster {
-	w := &projectCluster{schema: parsedSchema(t), accessCluster: newClusterThatLogs(t, slog.DiscardHandler, func(o *server.Options) {
+	w := &projectCluster{schema: apischema.Load(), accessCluster: newClusterThatLogs(t, slog.DiscardHandler, func(o *server.Options) {
 		o.DefaultRegistry = "none"
 		o.Limits.Complexity = math.MaxInt32
 		o.Limits.Body = 1 << 20

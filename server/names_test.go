@@ -3,26 +3,16 @@ package server_test
 import (
 	"encoding/base64"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
-
-func parsedSchema(t *testing.T) *ast.Schema {
-	t.Helper()
-	text, err := os.ReadFile("../schema.graphqls")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return gqlparser.MustLoadSchema(&ast.Source{Input: string(text)})
-}
 
 // idPaths returns the paths of all values of type ID in an argument.
 func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
@@ -132,7 +122,7 @@ func mentions(text, id string) bool { return regexp.MustCompile(`\b` + id + `\b`
 
 func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 	t.Parallel()
-	schema, calls, w := parsedSchema(t), namedCalls(), newAccessCluster(t)
+	schema, calls, w := apischema.Load(), namedCalls(), newAccessCluster(t)
 	for _, definition := range schema.Types {
 		for _, field := range definition.Fields {
 			for _, argument := range field.Arguments {
@@ -233,7 +223,7 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 	encode := func(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
 	own, required := map[string]string{}, map[string]string{"difference": fmt.Sprintf("from: {cursor: %q}, ", began)}
 	all := []string{"", "nonsense", "abcd", "i-1", encode("garbage"), encode("i-0"), encode("node:"), encode("-1")}
-	for _, f := range parsedSchema(t).Query.Fields {
+	for _, f := range apischema.Load().Query.Fields {
 		if f.Arguments.ForName("after") != nil {
 			own[f.Name] = w.must(admin, "{ list: "+f.Name+"("+required[f.Name]+"first: 1) { pageInfo { endCursor } } }",
 				"list", "pageInfo", "endCursor")

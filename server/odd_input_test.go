@@ -8,16 +8,15 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/internal/test/load"
 )
 
@@ -29,14 +28,7 @@ const oddSeed = 7
 func TestOddInput_IsNoFaultOfTheServer(t *testing.T) {
 	log := &errorLog{}
 	w := newClusterThatLogs(t, log)
-	text, err := os.ReadFile("../schema.graphqls")
-	if err != nil {
-		t.Fatal(err)
-	}
-	schema, err := gqlparser.LoadSchema(&ast.Source{Name: "schema.graphqls", Input: string(text)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	schema := apischema.Load()
 	o := &oddRequests{w: w, schema: schema, r: rand.New(rand.NewPCG(oddSeed, 1))}
 	o.http = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4}}
 	defer o.http.CloseIdleConnections()

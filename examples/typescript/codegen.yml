@@ -1,5 +1,7 @@
 # GraphQL Code Generator. It also reads the schema from the URL of a server, with the header Authorization.
-schema: ../../schema.graphqls
+schema:
+  - ../../schema.graphqls # enough for nodes, instances, services, health and the discovery feed
+  - ../../graph/schema/*.graphqls
 documents: ../*.graphql
 generates:
   __generated__/muster.ts: # the types of the schema

@@ -1,4 +1,4 @@
-// Package scalar converts the custom scalars of schema.graphqls: Time, Duration, Cursor, Map and Bytes.
+// Package scalar converts the custom scalars of the schema: Time, Duration, Cursor, Map and Bytes.
 //
 // Invalid input is refused with a message that names the expected format.
 package scalar

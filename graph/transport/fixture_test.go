@@ -18,6 +18,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -58,7 +59,7 @@ func newFixture(t testing.TB, o transport.Options) *fixture {
 	f := &fixture{t: t, log: &memory{}, release: make(chan struct{})}
 	f.hub = watch.New(f.log, watch.Options{RingSize: 256})
 	f.hub.Reset(epoch, model.Position{}, model.Position{})
-	f.handler = transport.New(generated.NewExecutableSchema(generated.Config{
+	f.handler = transport.New(generated.NewLimitedSchema(generated.Config{
 		Schema:    parsedSchema(),
 		Resolvers: f,
 		Directives: generated.DirectiveRoot{Auth: func(ctx context.Context, _ any, next graphql.Resolver, requires model.Access) (any, error) {
@@ -337,4 +338,4 @@ func within(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-var parsedSchema = sync.OnceValue(generated.ParseSchema)
+var parsedSchema = sync.OnceValue(apischema.Load)

@@ -33,7 +33,7 @@ cd "$copy"
 go generate ./graph ./client
 # Tests of their own know whether the sources of the bundles changed. CI also repeats the build, once for each state of
 # its inputs and outputs.
-sum=$(find schema.graphqls server/console graph/transport/audit -type f ! -name '*.go' -exec sha256sum {} + |
+sum=$(find schema.graphqls graph/schema server/console graph/transport/audit -type f ! -name '*.go' -exec sha256sum {} + |
 	sort | sha256sum | cut -c1-32)
 verified=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/bundles/$sum
 rebuilt=

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// inputDefaults returns the defaults that schema.graphqls has for the inputs with a requestId. Defaults that are zero
+// inputDefaults returns the defaults that the schema has for the inputs with a requestId. Defaults that are zero
 // values are left out.
 func inputDefaults() []any {
 	return []any{

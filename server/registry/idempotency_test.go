@@ -3,16 +3,15 @@ package registry_test
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"reflect"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/platform/apps"
@@ -47,14 +46,7 @@ func TestCanonicalInput(t *testing.T) {
 // may be in the canonical input, or the next field with a default breaks retries.
 func TestCanonicalInput_Defaults(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../schema.graphqls")
-	if err != nil {
-		t.Fatal(err)
-	}
-	schema, err := gqlparser.LoadSchema(&ast.Source{Name: "schema.graphqls", Input: string(text)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	schema := apischema.Load()
 	inputs := map[string]reflect.Type{
 		"launchInstance":  reflect.TypeFor[model.LaunchInstanceInput](),
 		"deployService":   reflect.TypeFor[model.DeployServiceInput](),

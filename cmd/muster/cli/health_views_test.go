@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -73,7 +73,7 @@ func TestHealthViews_KnowEachTypeWithASeverity(t *testing.T) {
 		"HostCertificate": "judges a certificate, which no other view shows",
 		"UptimeDay":       "judges a past day",
 	}
-	for name, definition := range generated.ParseSchema().Types {
+	for name, definition := range apischema.Load().Types {
 		hasSeverity := definition.IsCompositeType() && definition.Fields.ForName("severity") != nil
 		if hasSeverity != (known[name] != "") {
 			t.Errorf("the type %s has a severity: %t; the test lists it: %t", name, hasSeverity, known[name] != "")

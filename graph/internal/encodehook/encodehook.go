@@ -1,5 +1,5 @@
-// Package encodehook lets the transport provide the memory for the text of an answer. The generated executor calls
-// Encode where gqlgen would fill a buffer without a limit, and shortcuts ask a Limiter.
+// Package encodehook lets the transport provide the memory for the text of an answer. generated.NewLimitedSchema
+// calls Encode where gqlgen would fill a buffer without a limit, and shortcuts ask a Limiter.
 package encodehook
 
 import (

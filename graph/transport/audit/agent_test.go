@@ -1,11 +1,17 @@
 package audit_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +21,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vektah/gqlparser/v2"
+	"github.com/vektah/gqlparser/v2/ast"
+	"github.com/vektah/gqlparser/v2/validator"
+	"github.com/vektah/gqlparser/v2/validator/rules"
+
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -50,6 +62,48 @@ func startAgent(t *testing.T, url, token, state string) (kill func()) {
 	return kill
 }
 
+// proxyForCoreSchema returns the URL of a proxy to the server. The test fails if a request to that proxy, with its
+// variables, is not valid against the core of the schema.
+func proxyForCoreSchema(t *testing.T, s *server) string {
+	t.Helper()
+	core := apischema.LoadCore()
+	target, err := url.Parse(strings.TrimSuffix(s.http, "/graphql"))
+	check(t, err)
+	forward := &httputil.ReverseProxy{
+		Rewrite:  func(r *httputil.ProxyRequest) { r.SetURL(target) },
+		ErrorLog: log.New(t.Output(), "", 0),
+	}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return // the test has killed the sender
+		}
+		if err := validateRequest(core, body); err != nil {
+			t.Errorf("the request %s needs more than the core of the schema: %v", body, err)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL + "/graphql"
+}
+
+func validateRequest(schema *ast.Schema, body []byte) error {
+	var request struct {
+		Query     string
+		Variables map[string]any
+	}
+	if err := json.Unmarshal(body, &request); err != nil {
+		return err
+	}
+	document, errs := gqlparser.LoadQueryWithRules(schema, request.Query, rules.NewDefaultRules())
+	if len(errs) > 0 {
+		return errs
+	}
+	_, err := validator.VariableValues(schema, document.Operations[0], request.Variables)
+	return err
+}
+
 // healthEvent has the fields of an event for which the test waits.
 type healthEvent struct {
 	Kind     model.ChangeKind
@@ -60,7 +114,8 @@ type healthEvent struct {
 var errSeen = errors.New("the event has arrived")
 
 // The JavaScript agent of the examples joins, runs an instance, publishes its service and applies new checks. A watcher
-// of health sees each crash and recovery of the process and the agent, also across a kill of the server.
+// of health sees each crash and recovery of the process and the agent, also across a kill of the server. The agent
+// needs only the core of the schema.
 func TestExample_Agent(t *testing.T) {
 	s := serveWithKeys(t, "--heartbeat-interval", "1s", "--unhealthy-after", "4s")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -84,7 +139,8 @@ func TestExample_Agent(t *testing.T) {
 	token, err := s.api.CreateJoinToken(ctx, model.CreateJoinTokenInput{Grants: []string{"feed=demo/page"}})
 	check(t, err)
 	state := filepath.Join(t.TempDir(), "agent.json")
-	kill := startAgent(t, s.http, token.Text, state)
+	proxy := proxyForCoreSchema(t, s)
+	kill := startAgent(t, proxy, token.Text, state)
 	await(healthEvent{Kind: model.KindNode, Name: "js", Severity: model.SeverityOK})
 
 	_, err = s.api.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Name: "box"})
@@ -119,7 +175,7 @@ func TestExample_Agent(t *testing.T) {
 
 	kill()
 	await(healthEvent{Kind: model.KindNode, Name: "js", Severity: model.SeverityCritical})
-	startAgent(t, s.http, "", state)
+	startAgent(t, proxy, "", state)
 	await(healthEvent{Kind: model.KindNode, Name: "js", Severity: model.SeverityOK})
 	await(healthEvent{Kind: model.KindInstance, Name: "box", Severity: model.SeverityCritical}) // its process has ended with the agent
 	_, err = s.api.StartInstance(ctx, "box")

@@ -13,6 +13,7 @@ import (
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/internal/test/compat/schema"
 	"github.com/muster-cloud/muster/internal/test/load"
 )
@@ -20,12 +21,12 @@ import (
 // TestAudit_SchemaChanges compares the rules of `make compat` with those of graphql-js, on
 // the schema with up to three changes at random places.
 func TestAudit_SchemaChanges(t *testing.T) {
-	original, err := os.ReadFile("../../../schema.graphqls")
+	original, err := apischema.ReadText(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Without descriptions both are several times as fast. The rest has rules of its own.
-	text := regexp.MustCompile(`(?ms)^"""$.*?^"""$|^ *"[^"\n]*"\n`).ReplaceAllLiteralString(string(original), "") + `
+	text := regexp.MustCompile(`(?ms)^"""$.*?^"""$|^ *"[^"\n]*"\n`).ReplaceAllLiteralString(original, "") + `
 interface Named { name(short: Boolean = false, in: [Text!] = [{ b: "2", a: 1 }]): String! }
 interface Old implements Named { name(short: Boolean = false, in: [Text!] = [{ b: "2", a: 1 }]): String! }
 type First implements Old & Named { name(short: Boolean = false, in: [Text!] = [{ b: "2", a: 1 }]): String!  size: Float }

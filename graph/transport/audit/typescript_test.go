@@ -27,7 +27,7 @@ export const wrongInRelay = (d: instancesQuery$data): number => d.instances!.nod
 func TestExample_TypeScript(t *testing.T) {
 	dir := t.TempDir()
 	build := exec.CommandContext(t.Context(), "sh", "-ec", `
-		cp --parents schema.graphqls examples/*.graphql examples/typescript/*.* "$0"
+		cp --parents schema.graphqls graph/schema/* examples/*.graphql examples/typescript/*.* "$0"
 		cd "$0/examples/typescript"
 		printf %s "$1" >scalars.ts
 		npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error

@@ -2,22 +2,17 @@ package e2e_test
 
 import (
 	"encoding/json"
-	"os"
 	"strings"
 	"sync"
 
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 )
 
-var apiSchema = sync.OnceValue(func() *ast.Schema {
-	text, err := os.ReadFile("../../../schema.graphqls")
-	if err != nil {
-		panic(err)
-	}
-	return gqlparser.MustLoadSchema(&ast.Source{Input: string(text)})
-})
+var apiSchema = sync.OnceValue(apischema.Load)
 
 // mutationWithoutRequestID returns the name of the mutation in a request of the console, if the schema has a requestId
 // for that mutation and the request has none. Each test with a browser checks all of its requests with this function.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 )
 
 // exemptMutations has the mutations that no script sends, by the reason.
@@ -41,7 +41,7 @@ func TestMutations_AreGeneratedOrExempt(t *testing.T) {
 	for _, names := range exemptMutations() {
 		exempt = append(exempt, strings.Fields(names)...)
 	}
-	mutations := generated.ParseSchema().Mutation.Fields
+	mutations := apischema.Load().Mutation.Fields
 	for _, m := range mutations {
 		if slices.Contains(sent, m.Name) == slices.Contains(exempt, m.Name) {
 			t.Errorf("%s needs either an operation in operation_test.go or a reason in exemptMutations", m.Name)

@@ -2,14 +2,12 @@ package browsertest_test
 
 import (
 	"context"
-	"os"
 	"slices"
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/vektah/gqlparser/v2"
-	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -36,7 +34,7 @@ func TestPlayground_BeginsWithTheCore(t *testing.T) {
 		{"mutation { ", "launchInstance", "Mutation"},
 		{"launchInstance(input: { ", "cpuLimit", "LaunchInstanceInput"},
 	} {
-		got, fields := suggestionsAfter(t, ctx, step.typed, step.awaited), fieldsOf(t, step.typeName)
+		got, fields := suggestionsAfter(t, ctx, step.typed, step.awaited), fieldsOf(step.typeName)
 		if want := fields[:len(got)]; !slices.Equal(got, want) {
 			t.Errorf("after %q the editor suggests %q, want %q", step.typed, got, want)
 		}
@@ -44,13 +42,8 @@ func TestPlayground_BeginsWithTheCore(t *testing.T) {
 }
 
 // fieldsOf returns the names of a type's fields in the order of the schema, with those of its extensions.
-func fieldsOf(t *testing.T, typeName string) (names []string) {
-	t.Helper()
-	source, err := os.ReadFile("../../../schema.graphqls")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, field := range gqlparser.MustLoadSchema(&ast.Source{Input: string(source)}).Types[typeName].Fields {
+func fieldsOf(typeName string) (names []string) {
+	for _, field := range apischema.Load().Types[typeName].Fields {
 		names = append(names, field.Name)
 	}
 	return names

@@ -8,7 +8,9 @@ import { buildASTSchema, getNamedType, parse, print, separateOperations, typeFro
 import { format, resolveConfig } from 'prettier';
 
 const at = (path) => new URL(path, import.meta.url);
-const schemaText = parse(readFileSync(at('../../../schema.graphqls'), 'utf8'));
+const extensions = readdirSync(at('../../../graph/schema')).sort();
+const schemaFiles = ['schema.graphqls', ...extensions.map((name) => `graph/schema/${name}`)];
+const schemaText = parse(schemaFiles.map((name) => readFileSync(at(`../../../${name}`), 'utf8')).join(''));
 const schema = buildASTSchema(schemaText);
 const sources = readdirSync(at('console'), { recursive: true })
   .filter((name) => name.endsWith('.graphql'))

@@ -5,25 +5,22 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/vektah/gqlparser/v2/ast"
-	"github.com/vektah/gqlparser/v2/parser"
-
+	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // TestWatch_ConvergesWhenResumedAtAnyStep subscribes with the sample values of filterTypes. So that a new field of a
-// filter can't escape that test, each field in schema.graphqls must have samples. The exception is severity, which
+// filter can't escape that test, each field in the schema must have samples. The exception is severity, which
 // only queries accept.
 func TestWatch_EachFieldOfAFilterHasSamplesOrIsRefused(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	fieldsByType := fieldsInSchema(t)
+	fieldsByType := fieldsInSchema()
 
 	for _, filterType := range filterTypes() {
 		var wantSampled []string
@@ -104,14 +101,10 @@ func filterTypes() []filterType {
 	}
 }
 
-// fieldsInSchema returns the names of the fields of each input type.
-func fieldsInSchema(t *testing.T) map[string][]string {
-	text, err := os.ReadFile("../../../schema.graphqls")
-	fixture.NoError(t, err)
-	schema, err := parser.ParseSchema(&ast.Source{Input: string(text)})
-	fixture.NoError(t, err)
+// fieldsInSchema returns the names of the fields of each type.
+func fieldsInSchema() map[string][]string {
 	fields := map[string][]string{}
-	for _, definition := range schema.Definitions {
+	for _, definition := range apischema.Load().Types {
 		for _, field := range definition.Fields {
 			fields[definition.Name] = append(fields[definition.Name], field.Name)
 		}

@@ -34,8 +34,8 @@ export type LaunchInstanceInput = {
   userData?: string | null | undefined;
   ifMissing?: boolean | null | undefined;
   nesting?: boolean | null | undefined;
-  hosts?: Array<HostInput> | null | undefined;
   acknowledge?: Array<string> | null | undefined;
+  hosts?: Array<HostInput> | null | undefined;
 };
 
 export type RegisterServiceInput = {
@@ -57,6 +57,8 @@ export type RegisterServiceInput = {
   labels?: Record<string, string> | null | undefined;
 };
 
+export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'DEPLOYER';
+
 export type NodeRole = 'COMPUTE' | 'SERVICE' | 'STORAGE';
 
 export type NodeStatus = 'HEALTHY' | 'UNHEALTHY' | 'PRUNED' | 'REMOVED';
@@ -66,8 +68,6 @@ export type LabelNodeInput = {
   set?: Record<string, string> | null | undefined;
   remove?: Array<string> | null | undefined;
 };
-
-export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
 
 export type InstanceType = 'NANO' | 'MICRO' | 'SMALL' | 'MEDIUM' | 'LARGE';
 
@@ -85,6 +85,18 @@ export type InstanceStatus =
 
 export type DesiredStatus = 'RUNNING' | 'STOPPED' | 'TERMINATED';
 
+export type VolumeMountInput = {
+  name?: string | null | undefined;
+  hostPath?: string | null | undefined;
+  path: string;
+  readOnly?: boolean | null | undefined;
+  shared?: boolean | null | undefined;
+  subpath?: string | null | undefined;
+  noCopy?: boolean | null | undefined;
+  createHostPath?: boolean | null | undefined;
+  tmpfs?: string | null | undefined;
+};
+
 export type UpdateInstanceInput = {
   id: string | number;
   type?: InstanceType | null | undefined;
@@ -99,30 +111,10 @@ export type UpdateInstanceInput = {
   protected?: boolean | null | undefined;
   nesting?: boolean | null | undefined;
   userNamespace?: boolean | null | undefined;
-  hosts?: Array<HostInput> | null | undefined;
-  removeHosts?: Array<string> | null | undefined;
   ifVersion?: string | null | undefined;
   acknowledge?: Array<string> | null | undefined;
-};
-
-export type RestoreInstanceInput = {
-  id: string | number;
-  backup?: string | null | undefined;
-  requestId?: string | null | undefined;
-  ifSameInstance?: boolean | null | undefined;
-};
-
-export type CloneInstanceInput = {
-  id: string | number;
-  name: string;
-  nodeId?: string | number | null | undefined;
-  sshKeys?: Array<string> | null | undefined;
-  requestId?: string | null | undefined;
-};
-
-export type MoveInstanceInput = {
-  id: string | number;
-  to: string | number;
+  hosts?: Array<HostInput> | null | undefined;
+  removeHosts?: Array<string> | null | undefined;
 };
 
 export type ServiceStatus =
@@ -211,11 +203,6 @@ export type RestartPolicyInput = {
 
 export type RuntimeInput = {
   stopGrace?: string | null | undefined;
-  mountFiles?: Array<FileMountInput> | null | undefined;
-  secrets?: Array<SecretMountInput> | null | undefined;
-  namedSecrets?: Array<NamedSecretInput> | null | undefined;
-  secretEnv?: Array<SecretVariableInput> | null | undefined;
-  volumeFills?: Array<VolumeFillInput> | null | undefined;
   init?: boolean | null | undefined;
   readOnly?: boolean | null | undefined;
   tmpfs?: Array<string> | null | undefined;
@@ -233,15 +220,20 @@ export type RuntimeInput = {
   dns?: Array<string> | null | undefined;
   dnsSearch?: Array<string> | null | undefined;
   dnsOptions?: Array<string> | null | undefined;
-  aliases?: Array<string> | null | undefined;
-  networks?: Array<string> | null | undefined;
-  internal?: boolean | null | undefined;
   ports?: Array<PortMappingInput> | null | undefined;
   postStart?: Array<HookInput> | null | undefined;
   preStop?: Array<HookInput> | null | undefined;
   unsetEnv?: Array<string> | null | undefined;
-  refreshVolumes?: Array<string> | null | undefined;
   userNamespace?: boolean | null | undefined;
+  aliases?: Array<string> | null | undefined;
+  networks?: Array<string> | null | undefined;
+  internal?: boolean | null | undefined;
+  secrets?: Array<SecretMountInput> | null | undefined;
+  namedSecrets?: Array<NamedSecretInput> | null | undefined;
+  secretEnv?: Array<SecretVariableInput> | null | undefined;
+  mountFiles?: Array<FileMountInput> | null | undefined;
+  volumeFills?: Array<VolumeFillInput> | null | undefined;
+  refreshVolumes?: Array<string> | null | undefined;
 };
 
 export type HookInput = {
@@ -249,16 +241,6 @@ export type HookInput = {
   user?: string | null | undefined;
   dir?: string | null | undefined;
   envPrefix?: string | null | undefined;
-};
-
-export type FileMountInput = {
-  path: string;
-  sha256?: string | null | undefined;
-  id?: string | null | undefined;
-  writable?: boolean | null | undefined;
-  uid?: number | null | undefined;
-  gid?: number | null | undefined;
-  mode?: string | null | undefined;
 };
 
 export type RegistrationSpecInput = {
@@ -306,12 +288,12 @@ export type SetMaintenanceInput = {
 
 export type ServiceGroupFilter = {
   id?: string | number | null | undefined;
-  project?: string | null | undefined;
   name?: string | null | undefined;
   search?: string | null | undefined;
   severity?: Array<Severity> | null | undefined;
   labels?: Record<string, string> | null | undefined;
   withRemoved?: boolean | null | undefined;
+  project?: string | null | undefined;
 };
 
 export type Severity = 'OK' | 'IDLE' | 'BUSY' | 'WARNING' | 'CRITICAL';
@@ -350,16 +332,28 @@ export type ChangeKind =
   | 'PROJECT_FOLLOWING'
   | 'MAINTENANCE';
 
-export type DifferenceKind = 'ADDED' | 'CHANGED' | 'DELETED';
+export type KeyStatus = 'ACTIVE' | 'EXPIRED' | 'REVOKED';
 
-export type TimelineFilter = {
-  changes?: boolean | null | undefined;
-  audit?: boolean | null | undefined;
-  kinds?: Array<ChangeKind> | null | undefined;
-  objectId?: string | number | null | undefined;
-  text?: string | null | undefined;
-  since?: string | null | undefined;
-  until?: string | null | undefined;
+export type KeyScopeInput = {
+  nodes?: Array<string> | null | undefined;
+  clusters?: Array<string> | null | undefined;
+  services?: Array<string> | null | undefined;
+  project?: string | null | undefined;
+  grants?: Array<string> | null | undefined;
+};
+
+export type CreateAccessKeyInput = {
+  name: string;
+  role: Role;
+  scope?: KeyScopeInput | null | undefined;
+  expiresAt?: string | null | undefined;
+  requestId?: string | null | undefined;
+};
+
+export type GrantAccessKeyInput = {
+  id: string | number;
+  add?: Array<string> | null | undefined;
+  remove?: Array<string> | null | undefined;
 };
 
 export type AddAlertTargetInput = {
@@ -375,10 +369,6 @@ export type SilenceAlertsInput = {
   duration: string;
   reason?: string | null | undefined;
 };
-
-export type ServerRole = 'LEADER' | 'FOLLOWER' | 'COPY' | 'VOTE_ONLY';
-
-export type ServerStatus = 'CURRENT' | 'BEHIND' | 'FAILING' | 'UNREACHABLE';
 
 export type AppStatus =
   'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'PAUSED' | 'FAILED' | 'STOPPING' | 'STOPPED' | 'REMOVING' | 'COMPLETED';
@@ -465,6 +455,138 @@ export type PlanImage = 'PULL_MISSING' | 'INSPECT_MISSING' | 'INSPECT_ALWAYS';
 
 export type VolumeUse = 'KEPT' | 'NEW' | 'SHARED' | 'LEFT_BEHIND' | 'TEMPORARY';
 
+export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
+
+export type VolumeBackupSettingsInput = {
+  volume: string;
+  every?: string | null | undefined;
+  keep?: number | null | undefined;
+  keepDays?: number | null | undefined;
+  verifyEvery?: string | null | undefined;
+};
+
+export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE' | 'SEND' | 'RECEIVE' | 'IMPORT';
+
+export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
+
+export type RestoreVolumeInput = {
+  name: string;
+  backup?: string | null | undefined;
+  as?: string | null | undefined;
+  nodeId?: string | number | null | undefined;
+  alone?: boolean | null | undefined;
+  requestId?: string | null | undefined;
+  stopApps?: boolean | null | undefined;
+  evenIfServing?: boolean | null | undefined;
+  ifSameInstance?: boolean | null | undefined;
+  ifNew?: boolean | null | undefined;
+};
+
+export type SetUpBackupsInput = {
+  place: string;
+  accessKeyId?: string | null | undefined;
+  secretAccessKey?: string | null | undefined;
+  at?: string | null | undefined;
+  timeZone?: string | null | undefined;
+};
+
+export type RestoreInstanceInput = {
+  id: string | number;
+  backup?: string | null | undefined;
+  requestId?: string | null | undefined;
+  ifSameInstance?: boolean | null | undefined;
+};
+
+export type CloneInstanceInput = {
+  id: string | number;
+  name: string;
+  nodeId?: string | number | null | undefined;
+  sshKeys?: Array<string> | null | undefined;
+  requestId?: string | null | undefined;
+};
+
+export type DifferenceKind = 'ADDED' | 'CHANGED' | 'DELETED';
+
+export type TimelineFilter = {
+  changes?: boolean | null | undefined;
+  audit?: boolean | null | undefined;
+  kinds?: Array<ChangeKind> | null | undefined;
+  objectId?: string | number | null | undefined;
+  text?: string | null | undefined;
+  since?: string | null | undefined;
+  until?: string | null | undefined;
+};
+
+export type HostInput = {
+  host: string;
+  port?: number | null | undefined;
+  protocol?: HostProtocol | null | undefined;
+  stripPath?: boolean | null | undefined;
+  redirectTo?: string | null | undefined;
+  allowHttp?: boolean | null | undefined;
+  logins?: Array<string> | null | undefined;
+  allowFrom?: Array<string> | null | undefined;
+  public?: boolean | null | undefined;
+  headers?: Array<string> | null | undefined;
+  redirects?: Array<string> | null | undefined;
+  rateLimit?: string | null | undefined;
+  rateBurst?: number | null | undefined;
+  forwardAuth?: string | null | undefined;
+  authHeaders?: Array<string> | null | undefined;
+  untranslated?: UntranslatedInput | null | undefined;
+  waive?: Array<string> | null | undefined;
+  pinned?: boolean | null | undefined;
+  sticky?: boolean | null | undefined;
+  noCompression?: boolean | null | undefined;
+  requestGrace?: string | null | undefined;
+  ifVersion?: string | null | undefined;
+};
+
+export type UntranslatedInput = {
+  names: Array<string>;
+  overlooked?: Array<string> | null | undefined;
+  confirmed?: boolean | null | undefined;
+};
+
+export type HostProtocol = 'HTTP' | 'H2C' | 'HTTPS';
+
+export type HostStatus = 'PENDING' | 'READY' | 'FAILING';
+
+export type CertificateSource = 'ACME' | 'INTERNAL' | 'OWN';
+
+export type AddHostCertificateInput = {
+  chain: string;
+  key: string;
+};
+
+export type SetConsoleHostInput = {
+  name: string;
+  allowFrom?: Array<string> | null | undefined;
+  ifVersion?: string | null | undefined;
+};
+
+export type PullImageInput = {
+  reference: string;
+  name?: string | null | undefined;
+  id?: string | null | undefined;
+  wait?: string | null | undefined;
+};
+
+export type LoginRegistryInput = {
+  host: string;
+  username?: string | null | undefined;
+  password?: string | null | undefined;
+  identityToken?: string | null | undefined;
+  ca?: string | null | undefined;
+  plainHttp?: boolean | null | undefined;
+};
+
+export type PruneImagesInput = {
+  imported?: boolean | null | undefined;
+  olderThan?: string | null | undefined;
+  plan?: boolean | null | undefined;
+};
+
 export type JobInput = {
   name: string;
   project?: string | null | undefined;
@@ -495,6 +617,31 @@ export type CreateJobInput = {
   keepEnv?: Array<string> | null | undefined;
   ifVersion?: string | null | undefined;
 };
+
+export type ProjectMoveStatus =
+  'PLANNED' | 'COPYING' | 'STOPPING' | 'COPYING_REST' | 'SWITCHING' | 'STARTING' | 'SUCCEEDED' | 'RETURNING' | 'FAILED';
+
+export type MoveInstanceInput = {
+  id: string | number;
+  to: string | number;
+};
+
+export type OperationKind =
+  | 'ROLLOUT'
+  | 'MIGRATION'
+  | 'BACKUP'
+  | 'TEST_RESTORE'
+  | 'RESTORE'
+  | 'IMPORT'
+  | 'MOVE'
+  | 'UNDO'
+  | 'COPY'
+  | 'REHEARSAL'
+  | 'DRAIN'
+  | 'RECOVERY'
+  | 'CLONE';
+
+export type ProgressUnit = 'BYTES' | 'REPLICAS';
 
 export type ProjectStatus = 'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'FAILED' | 'STOPPED' | 'REMOVING' | 'REMOVED';
 
@@ -561,25 +708,41 @@ export type UndoInput = {
 
 export type UndoStatus = 'PLANNED' | 'DOWNLOADING' | 'STOPPING' | 'SWITCHING' | 'SUCCEEDED' | 'FAILED';
 
-export type OperationKind =
-  | 'ROLLOUT'
-  | 'MIGRATION'
-  | 'BACKUP'
-  | 'TEST_RESTORE'
-  | 'RESTORE'
-  | 'IMPORT'
-  | 'MOVE'
-  | 'UNDO'
-  | 'COPY'
-  | 'REHEARSAL'
-  | 'DRAIN'
-  | 'RECOVERY'
-  | 'CLONE';
+export type SetSecretInput = {
+  name: string;
+  value?: string | null | undefined;
+  generate?: boolean | null | undefined;
+  ifMissing?: boolean | null | undefined;
+  requestId?: string | null | undefined;
+};
 
-export type ProgressUnit = 'BYTES' | 'REPLICAS';
+export type NamedSecretInput = {
+  name: string;
+  path?: string | null | undefined;
+  id?: string | null | undefined;
+  uid?: number | null | undefined;
+  gid?: number | null | undefined;
+  mode?: string | null | undefined;
+};
 
-export type ProjectMoveStatus =
-  'PLANNED' | 'COPYING' | 'STOPPING' | 'COPYING_REST' | 'SWITCHING' | 'STARTING' | 'SUCCEEDED' | 'RETURNING' | 'FAILED';
+export type SecretVariableInput = {
+  variable: string;
+  name: string;
+  id?: string | null | undefined;
+};
+
+export type SecretMountInput = {
+  path: string;
+  value?: string | null | undefined;
+  id?: string | null | undefined;
+  uid?: number | null | undefined;
+  gid?: number | null | undefined;
+  mode?: string | null | undefined;
+};
+
+export type ServerRole = 'LEADER' | 'FOLLOWER' | 'COPY' | 'VOTE_ONLY';
+
+export type ServerStatus = 'CURRENT' | 'BEHIND' | 'FAILING' | 'UNREACHABLE';
 
 export type CopyProjectInput = {
   name: string;
@@ -627,40 +790,6 @@ export type FollowProjectInput = {
   apply?: boolean | null | undefined;
 };
 
-export type PullImageInput = {
-  reference: string;
-  name?: string | null | undefined;
-  id?: string | null | undefined;
-  wait?: string | null | undefined;
-};
-
-export type LoginRegistryInput = {
-  host: string;
-  username?: string | null | undefined;
-  password?: string | null | undefined;
-  identityToken?: string | null | undefined;
-  ca?: string | null | undefined;
-  plainHttp?: boolean | null | undefined;
-};
-
-export type PruneImagesInput = {
-  imported?: boolean | null | undefined;
-  olderThan?: string | null | undefined;
-  plan?: boolean | null | undefined;
-};
-
-export type VolumeMountInput = {
-  name?: string | null | undefined;
-  hostPath?: string | null | undefined;
-  path: string;
-  readOnly?: boolean | null | undefined;
-  shared?: boolean | null | undefined;
-  subpath?: string | null | undefined;
-  noCopy?: boolean | null | undefined;
-  createHostPath?: boolean | null | undefined;
-  tmpfs?: string | null | undefined;
-};
-
 export type VolumeStatus = 'PRESENT' | 'MISSING' | 'REPLACED';
 
 export type VolumeFillInput = {
@@ -671,143 +800,14 @@ export type VolumeFillInput = {
   dataId?: string | null | undefined;
 };
 
-export type VolumeBackupSettingsInput = {
-  volume: string;
-  every?: string | null | undefined;
-  keep?: number | null | undefined;
-  keepDays?: number | null | undefined;
-  verifyEvery?: string | null | undefined;
-};
-
-export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE' | 'SEND' | 'RECEIVE' | 'IMPORT';
-
-export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
-
-export type RestoreVolumeInput = {
-  name: string;
-  backup?: string | null | undefined;
-  as?: string | null | undefined;
-  nodeId?: string | number | null | undefined;
-  alone?: boolean | null | undefined;
-  requestId?: string | null | undefined;
-  stopApps?: boolean | null | undefined;
-  evenIfServing?: boolean | null | undefined;
-  ifSameInstance?: boolean | null | undefined;
-  ifNew?: boolean | null | undefined;
-};
-
-export type SetUpBackupsInput = {
-  place: string;
-  accessKeyId?: string | null | undefined;
-  secretAccessKey?: string | null | undefined;
-  at?: string | null | undefined;
-  timeZone?: string | null | undefined;
-};
-
-export type SetSecretInput = {
-  name: string;
-  value?: string | null | undefined;
-  generate?: boolean | null | undefined;
-  ifMissing?: boolean | null | undefined;
-  requestId?: string | null | undefined;
-};
-
-export type NamedSecretInput = {
-  name: string;
-  path?: string | null | undefined;
-  id?: string | null | undefined;
-  uid?: number | null | undefined;
-  gid?: number | null | undefined;
-  mode?: string | null | undefined;
-};
-
-export type SecretVariableInput = {
-  variable: string;
-  name: string;
-  id?: string | null | undefined;
-};
-
-export type SecretMountInput = {
+export type FileMountInput = {
   path: string;
-  value?: string | null | undefined;
+  sha256?: string | null | undefined;
   id?: string | null | undefined;
+  writable?: boolean | null | undefined;
   uid?: number | null | undefined;
   gid?: number | null | undefined;
   mode?: string | null | undefined;
-};
-
-export type HostInput = {
-  host: string;
-  port?: number | null | undefined;
-  protocol?: HostProtocol | null | undefined;
-  stripPath?: boolean | null | undefined;
-  redirectTo?: string | null | undefined;
-  allowHttp?: boolean | null | undefined;
-  logins?: Array<string> | null | undefined;
-  allowFrom?: Array<string> | null | undefined;
-  public?: boolean | null | undefined;
-  headers?: Array<string> | null | undefined;
-  redirects?: Array<string> | null | undefined;
-  rateLimit?: string | null | undefined;
-  rateBurst?: number | null | undefined;
-  forwardAuth?: string | null | undefined;
-  authHeaders?: Array<string> | null | undefined;
-  untranslated?: UntranslatedInput | null | undefined;
-  waive?: Array<string> | null | undefined;
-  pinned?: boolean | null | undefined;
-  sticky?: boolean | null | undefined;
-  noCompression?: boolean | null | undefined;
-  requestGrace?: string | null | undefined;
-  ifVersion?: string | null | undefined;
-};
-
-export type UntranslatedInput = {
-  names: Array<string>;
-  overlooked?: Array<string> | null | undefined;
-  confirmed?: boolean | null | undefined;
-};
-
-export type HostProtocol = 'HTTP' | 'H2C' | 'HTTPS';
-
-export type HostStatus = 'PENDING' | 'READY' | 'FAILING';
-
-export type CertificateSource = 'ACME' | 'INTERNAL' | 'OWN';
-
-export type AddHostCertificateInput = {
-  chain: string;
-  key: string;
-};
-
-export type SetConsoleHostInput = {
-  name: string;
-  allowFrom?: Array<string> | null | undefined;
-  ifVersion?: string | null | undefined;
-};
-
-export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'DEPLOYER';
-
-export type KeyStatus = 'ACTIVE' | 'EXPIRED' | 'REVOKED';
-
-export type KeyScopeInput = {
-  nodes?: Array<string> | null | undefined;
-  clusters?: Array<string> | null | undefined;
-  services?: Array<string> | null | undefined;
-  project?: string | null | undefined;
-  grants?: Array<string> | null | undefined;
-};
-
-export type CreateAccessKeyInput = {
-  name: string;
-  role: Role;
-  scope?: KeyScopeInput | null | undefined;
-  expiresAt?: string | null | undefined;
-  requestId?: string | null | undefined;
-};
-
-export type GrantAccessKeyInput = {
-  id: string | number;
-  add?: Array<string> | null | undefined;
-  remove?: Array<string> | null | undefined;
 };
 
 export type BackupReportQueryVariables = Exact<{ [key: string]: never }>;
@@ -4855,16 +4855,28 @@ export const mutationsWithRequestId = new Set([
   'registerService',
   'deployService',
   'restartInstance',
+  'restartService',
+  'createAccessKey',
+  'rotateAccessKey',
+  'createJoinToken',
+  'deployApp',
+  'rollbackApp',
+  'restartApp',
+  'launchOneOff',
+  'backUpVolume',
+  'backUpProject',
+  'restoreVolume',
+  'verifyVolumeBackup',
+  'scanVolumeBackups',
+  'recoverApp',
+  'recoverProject',
+  'setVolumeBackupKey',
   'recoverNode',
   'recoverInstance',
   'backUpInstance',
   'restoreInstance',
   'cloneInstance',
-  'restartService',
-  'deployApp',
-  'rollbackApp',
-  'restartApp',
-  'launchOneOff',
+  'renewHostCertificate',
   'runJob',
   'applyProject',
   'applyCompose',
@@ -4874,21 +4886,9 @@ export const mutationsWithRequestId = new Set([
   'restartProject',
   'removeProject',
   'applyProjectVariables',
+  'setSecret',
   'copyProject',
   'rehearseProject',
   'rehearseCompose',
   'importVolume',
-  'backUpVolume',
-  'backUpProject',
-  'restoreVolume',
-  'verifyVolumeBackup',
-  'scanVolumeBackups',
-  'recoverApp',
-  'recoverProject',
-  'setVolumeBackupKey',
-  'setSecret',
-  'renewHostCertificate',
-  'createAccessKey',
-  'rotateAccessKey',
-  'createJoinToken',
 ]);

@@ -215,6 +215,10 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 	eventually(t, "the host has a certificate", func() bool {
 		return mentions(w.ask(admin, `{ hostCertificates { edges { node { name } } } }`).body, "a1")
 	})
+	w.must(admin, `mutation { registerService(input: {
+		name: "paused", address: "127.0.0.1", checks: [{name: "alive", kind: TTL, interval: "1h"}]
+	}) { revision } }`)
+	w.must(admin, `mutation { setMaintenance(input: {serviceId: "paused", reason: "a test"}) { revision } }`)
 	w.must(admin, `mutation { setVolumeBackupKey(input: {}) { revision } }`)
 	w.must(admin, fmt.Sprintf(`mutation { reportInstances(input: {uid: %q, incarnation: 1, sequence: 99, epoch: "", appliedRevision: 0,
 		instances: [], volumes: ["on-a1"], features: ["restic", "volume-tasks", "backup-repair"]}) { revision } }`, w.ids["own uid"]))

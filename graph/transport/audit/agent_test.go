@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -150,15 +151,16 @@ func TestExample_Agent(t *testing.T) {
 	await(healthEvent{Kind: model.KindService, Name: "page", Severity: model.SeverityOK})
 	s.visitPublishedPage(ctx)
 
-	// The agent applies new checks, and says which one fails. It can't run a command.
+	// The agent applies new checks. It can't run a command, so it reports that check as UNKNOWN.
 	page := last.Service.ID
 	portCheck := model.Check{Name: "port", Kind: model.TCPCheck}
 	commandCheck := model.Check{Name: "command", Kind: model.ExecCheck, Command: []string{"true"}}
 	_, err = s.api.UpdateService(ctx, model.UpdateServiceInput{ID: page, Checks: []model.Check{portCheck, commandCheck}})
 	check(t, err)
 	await(healthEvent{Kind: model.KindService, Name: "page", Severity: model.SeverityBusy})
-	if want := "its check command is UNKNOWN"; !strings.Contains(last.Reason, want) {
-		t.Errorf("reason = %q, want %q", last.Reason, want)
+	isUnknownCommand := func(r model.CheckResult) bool { return r.Name == "command" && r.Status == model.CheckUnknown }
+	if results := last.Service.CheckResults; !slices.ContainsFunc(results, isUnknownCommand) {
+		t.Errorf("check results = %+v, want UNKNOWN for the check command", results)
 	}
 	_, err = s.api.UpdateService(ctx, model.UpdateServiceInput{ID: page, Checks: []model.Check{portCheck}})
 	check(t, err)

@@ -30,7 +30,8 @@ signal number if a signal killed it. Otherwise:
   126  the command could not be run
   127  the command was not found
 
-Errors are one line on standard error: muster: PROBLEM; NEXT STEP.
+An error goes to standard error, as muster: PROBLEM; NEXT STEP. Other lines can come
+before or after it.
 `
 
 // ExitCodesTopic is the help topic `muster help exit-codes`.

@@ -119,6 +119,13 @@ type checkout struct {
 func followPage(t *testing.T, page string) *checkout {
 	text, err := os.ReadFile("../../../" + page)
 	check(t, err)
+	c := newCheckout(t)
+	c.runBlocks(string(text))
+	return c
+}
+
+// newCheckout returns a checkout in which `make run` starts real instances. They are killed at the end of the test.
+func newCheckout(t *testing.T) *checkout {
 	c := &checkout{t: t, dir: t.TempDir(), terminals: map[string]string{}}
 	command(t, "sh", "-ec", `mkdir "$0/bin"; ln -s "$(command -v muster)" "$0/bin"; cp -r ../../../examples "$0"`, c.dir)
 	prefix := fmt.Sprint(networkPrefix, os.Getpid())
@@ -129,7 +136,6 @@ func followPage(t *testing.T, page string) *checkout {
 	for name, value := range map[string]string{"CGROUP_PREFIX": prefix, "ID": "vm", "CPUS": "2"} {
 		t.Setenv("MUSTER_"+name, value)
 	}
-	c.runBlocks(string(text))
 	return c
 }
 

@@ -1,0 +1,23 @@
+package e2e_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// TestManual_Instances runs the guide of instances in the cluster of `make run`. So no name in the guide may be that of
+// an example in that cluster, or the guide's commands would be ambiguous.
+func TestManual_Instances(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/guides/instances.md")
+	check(t, err)
+	c := newCheckout(t)
+	c.runCommand(pageCommand{command: "make run"})
+	check(t, os.Mkdir(filepath.Join(c.dir, "site"), 0o755))
+	check(t, os.WriteFile(filepath.Join(c.dir, "site/index.html"), []byte("uploaded"), 0o644))
+
+	c.runBlocks(string(guide))
+
+	c.awaitText("muster registration query --service homepage", "REGISTERED")
+	c.awaitText("muster instance show box", "TERMINATED")
+}

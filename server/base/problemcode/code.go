@@ -6,8 +6,8 @@ const (
 	NodeSilent = "NODE_SILENT"
 	// AppUnhealthy: an app lacks healthy replicas. It is critical if none serves, or if they keep crashing.
 	AppUnhealthy = "APP_UNHEALTHY"
-	// ReleaseFailed: the latest release of an app or project has failed. The next deployment ends this problem. A
-	// restart ends it only for an app outside of a Compose project.
+	// ReleaseFailed: the latest release of an app or project has failed. The next deployment ends this problem.
+	// For an app outside of a Compose project, so does a restart.
 	ReleaseFailed = "RELEASE_FAILED"
 	// VersionBroken: since an update, a front page or a domain of the project fails. The problem ends when that page or
 	// domain works again.

@@ -83,7 +83,7 @@ func (p *restores) play() {
 		p.end()
 		k := p.random.below(len(backups))
 		if p.restore(backups[k]) {
-			backups = backups[:k+1] // the later ones have ids that the server may issue again: see docs/decisions.md
+			backups = backups[:k+1] // the later ones have ids that the server may issue again: see package store
 		}
 		p.start()
 		if witness != nil && p.random.chance(0.7) {

@@ -59,4 +59,14 @@
 // TestWatch_ConvergesWhenResumedAtAnyStep compares the copies of subscribers with the queries, for each field of each
 // filter, and their open problems with those of a new subscriber. Run it after any change to these rules. The tests
 // that compare answers with stored problems are in package problems.
+//
+// # How to add a subscription
+//
+//   - the schema: named …Changes, with since and initial; its event implements ChangeEvent
+//   - graph/change.go: the resolver, one call
+//   - server/core/subscriptions/area.go: the stream
+//   - server/core/subscriptions/watch_test.go: what it delivers
+//   - graph/status_test.go: a case, if it offers a status
+//   - server/matrix_rules_test.go: which keys may use it
+//   - client/operations.graphql and client/watch.go: the operation and its method
 package subscriptions

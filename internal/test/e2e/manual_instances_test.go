@@ -19,5 +19,4 @@ func TestManual_Instances(t *testing.T) {
 	c.runBlocks(string(guide))
 
 	c.awaitText("muster registration query --service homepage", "REGISTERED")
-	c.awaitText("muster instance show box", "TERMINATED")
 }

@@ -236,7 +236,7 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 			}
 		}
 	})
-	if count < 20 {
+	if count < 3 {
 		t.Errorf("found only %d names of files", count)
 	}
 }

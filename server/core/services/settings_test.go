@@ -85,7 +85,7 @@ func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 	for field := range reflect.TypeFor[model.RegisterServiceInput]().Fields() {
 		isOfField := func(setting registrationSetting) bool { return setting.field == field.Name }
 		if !slices.ContainsFunc(registrationSettings(), isOfField) && !slices.Contains(notSettings, field.Name) {
-			t.Errorf("%s has no row in registrationSettings; see the checklist in CONTRIBUTING.md", field.Name)
+			t.Errorf("%s has no row in registrationSettings; see the checklist in doc.go", field.Name)
 		}
 	}
 }

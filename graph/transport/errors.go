@@ -18,6 +18,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// mayHaveHappened ends the error of an operation whose outcome is unknown.
+const mayHaveHappened = "a mutation may still have happened: retry it, with the same requestId if it has one"
+
 // present converts an error for clients. A *model.Error retains its code, and errors in the document or its arguments
 // are INVALID. Any other error is logged and becomes INTERNAL with a reference to the log.
 func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
@@ -42,11 +45,9 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 		return fill(shown, invalidArgument(argumentOf(ctx, from.Path), shorten(from.Message)))
 	case errors.Is(err, context.DeadlineExceeded):
 		return fill(shown, model.Errorf(model.Unavailable,
-			"the operation was aborted after %s; a mutation may still have happened: retry it with the same requestId",
-			h.options.OperationTime))
+			"the operation was aborted after %s; %s", h.options.OperationTime, mayHaveHappened))
 	case errors.Is(err, context.Canceled):
-		return fill(shown, model.Errorf(model.Unavailable,
-			"the operation was cancelled; a mutation may still have happened: retry it with the same requestId"))
+		return fill(shown, model.Errorf(model.Unavailable, "the operation was cancelled; %s", mayHaveHappened))
 	}
 	return fill(shown, h.internal(ctx, err))
 }

@@ -109,7 +109,7 @@ func (h *Handler) execute(ctx context.Context, operation *graphql.OperationConte
 func (h *Handler) answerUnsentMutation(ctx context.Context, err error) answer {
 	if errors.Is(err, errBusy) {
 		err = model.Errorf(model.Unavailable, "there are too many large answers at once; query its result, or retry "+
-			"it with the same requestId")
+			"it, with the same requestId if it has one")
 	}
 	shown := h.present(ctx, err)
 	shown.Message = "the mutation was executed, but " + shown.Message

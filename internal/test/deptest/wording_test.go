@@ -63,6 +63,7 @@ var readsWording = map[string]string{
 	"agent/check/listeners.go":                                      "it admits only known words, because other output can have secrets",
 	"model/port_input.go:PortCheckAdvice":                           "the output of a check has no code",
 	"internal/compose/risk.go:isServed":                             "a plan has the settings of a host only as text",
+	"cmd/muster/internal/stack/plan.go:describeNewApp":              "a plan has the settings of a host only as text",
 	"internal/image/oci/registry.go":                                "it retries by the texts of the network and of package oci",
 	"server/platform/data/backups/backup_task.go:hideCommandOutput": "older agents mark a command's output with these words",
 }

@@ -29,8 +29,6 @@ the services that match by now. muster maintenance list shows all maintenances.
 Some traffic still reaches the service:
   - The domains and forwarded ports of its instance keep serving.
   - An internal DNS name still resolves to its last instance.
-  - muster render --nats-url keeps the last entry of a name, because NATS
-    doesn't say why an entry has left.
 
 The replicas of apps cannot be put into maintenance. To move them off a node, use
 muster node drain.`

@@ -2,22 +2,17 @@ package insight
 
 import (
 	"context"
-	"sync/atomic"
 
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/series"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/core/discovery"
-	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/core/heartbeats"
-	"github.com/muster-cloud/muster/server/core/services"
+	"github.com/muster-cloud/muster/server/core/inspect"
 	"github.com/muster-cloud/muster/server/health/explain"
-	"github.com/muster-cloud/muster/server/health/problems"
-	"github.com/muster-cloud/muster/server/health/uptime"
 	"github.com/muster-cloud/muster/server/platform/alerts"
 	"github.com/muster-cloud/muster/server/platform/data/backups"
 	"github.com/muster-cloud/muster/server/platform/data/disaster"
-	"github.com/muster-cloud/muster/server/resources/catalog"
+	"github.com/muster-cloud/muster/server/platform/health"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 	"github.com/muster-cloud/muster/server/resources/network"
 	"github.com/muster-cloud/muster/server/resources/volumes"
@@ -26,33 +21,20 @@ import (
 // View is an immutable snapshot of the state.
 type View = state.View
 
-// Area answers the queries about the health and the history of the cluster. Its methods are safe for concurrent use.
+// Area answers the queries about the health and the history of the cluster, with the platform. Its methods are safe for
+// concurrent use.
 type Area struct {
-	*base.Core
+	*inspect.Area
 	network    *network.Area
 	volumes    *volumes.Area
 	heartbeats *heartbeats.Area
-	catalog    *catalog.Area
-	fleet      *fleet.Area
-	services   *services.Area
-	discovery  *discovery.Area
 	hosts      *hosts.Area
 	alerts     *alerts.Area
 	backups    *backups.Area
 	disaster   *disaster.Area
-	problems   *problems.Area
-	uptime     *uptime.Area
+	judge      *health.Judge
 
-	disk      diskState
-	symptoms  atomic.Pointer[observation] // of the last poll
-	surveys   surveys
-	groups    groupCache
-	histories usageHistories
-	Pasts     pasts
-
-	// Only ShowPast sets these.
-	past    *past
-	present *Area
+	Pasts pasts
 }
 
 // Areas are the other areas that this one calls.
@@ -60,41 +42,50 @@ type Areas struct {
 	Network    *network.Area
 	Volumes    *volumes.Area
 	Heartbeats *heartbeats.Area
-	Catalog    *catalog.Area
-	Fleet      *fleet.Area
-	Services   *services.Area
-	Discovery  *discovery.Area
 	Hosts      *hosts.Area
 	Alerts     *alerts.Area
 	Backups    *backups.Area
 	Disaster   *disaster.Area
 }
 
-// New returns the area. It starts nothing.
-func New(shared *base.Core, uses Areas) *Area {
+// New returns the area, and gives the area of the core its Judge. It starts nothing.
+func New(core *inspect.Area, uses Areas) *Area {
 	area := &Area{
-		Core:       shared,
+		Area:       core,
 		network:    uses.Network,
 		volumes:    uses.Volumes,
 		heartbeats: uses.Heartbeats,
-		catalog:    uses.Catalog,
-		fleet:      uses.Fleet,
-		services:   uses.Services,
-		discovery:  uses.Discovery,
 		hosts:      uses.Hosts,
 		alerts:     uses.Alerts,
 		backups:    uses.Backups,
 		disaster:   uses.Disaster,
 	}
-	area.uptime = uptime.New(shared, func() explain.Explainer { return area.clusterExplainer(false) })
-	area.problems = problems.New(shared, area.clusterExplainer, area.uptime)
+	area.judge = health.NewJudge(facts{area})
 	area.Pasts.loading = make(chan struct{}, 1)
-	area.histories.of = map[string]*series.Series{}
-	area.histories.sampled = make(chan struct{})
+	core.SetJudge(area.judge)
 	return area
 }
 
-// Run watches the server's disk, samples resource usage, tracks problems and uptime, and sends alerts until ctx ends.
-func (r *Area) Run(ctx context.Context) error {
-	return base.RunAll(ctx, r.watchDisk, r.sampleUsage, r.problems.Run, r.uptime.Run, r.sendAlerts)
+// Run runs the area of the core, and sends alerts, until ctx ends.
+func (r *Area) Run(ctx context.Context) error { return base.RunAll(ctx, r.Area.Run, r.SendAlerts) }
+
+// SendAlerts sends alerts for the problems of the cluster until ctx ends.
+func (r *Area) SendAlerts(ctx context.Context) error {
+	return r.alerts.Run(ctx, r.StorageFailure, func() explain.Findings { return r.ProblemsForAlerts(ctx) })
+}
+
+// ClusterHealth adds the condition of the alert targets to the health of the core.
+func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
+	return r.Area.ClusterHealth(scope, r.alerts.Condition)
+}
+
+// ServiceWarnings adds the apps that cannot do without a service to the warnings of the core.
+func (r *Area) ServiceWarnings(ctx context.Context, service *model.Service) []model.Warning {
+	explainer := r.quickExplainer(ctx)
+	return append(explainer.ServiceWarnings(service), explainer.WarnOfRemoval(service)...)
+}
+
+// quickExplainer returns an explainer with the symptoms of the last poll, for the rows of lists.
+func (r *Area) quickExplainer(ctx context.Context) health.Explainer {
+	return r.judge.Extend(r.QuickExplainer(ctx))
 }

@@ -65,7 +65,7 @@ var schemaLimits = map[string]string{
 	"Mutation.testAlertTarget":   "internal/notify/sender.Timeout",
 	"Mutation.pullImage":         "MaxPullWait",
 	"Subscription.overview":      noConstant,
-	"Overview.*":                 "server/insight.overviewPart",
+	"Overview.*":                 "server/core/inspect.overviewPart",
 	"RequestStats.clientErrors":  noConstant,
 
 	"LaunchInstanceInput.name":        "MaxNameBytes",

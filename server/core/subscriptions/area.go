@@ -19,12 +19,12 @@ type Area struct {
 	judge Judge
 }
 
-// Judge rates objects with the facts of all areas. Package insight implements it.
+// Judge rates objects with the facts of all areas. Package inspect implements it.
 type Judge interface {
 	// QuickExplainerOf returns an explainer of a view, with the symptoms of the last poll.
 	QuickExplainerOf(ctx context.Context, v View) explain.Explainer
-	// WatchedSeverity judges an owner, a project, a domain or a condition of the present state.
-	WatchedSeverity(explainer explain.Explainer, object *model.Change) model.Severity
+	// WatchedRating rates an owner, a project, a domain or a condition of the present state. The reason may be empty.
+	WatchedRating(explainer explain.Explainer, object *model.Change) explain.Rating
 }
 
 // New returns the area. It starts nothing.

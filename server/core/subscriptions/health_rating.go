@@ -16,17 +16,16 @@ func (r *Area) presentRating(explainer explain.Explainer, object *model.Change) 
 	if isCoreKind(object.Kind) {
 		return explain.WatchedRating(explainer.View, object, func() explain.Explainer { return explainer })
 	}
-	rating := explain.Rating{Severity: r.judge.WatchedSeverity(explainer, object), Reason: object.Reason}
+	rating := r.judge.WatchedRating(explainer, object)
+	if rating.Reason != "" {
+		return rating
+	}
+	rating.Reason = object.Reason
 	if !rating.Severity.IsProblem() {
 		return rating
 	}
-	if object.App != nil {
-		if reason := explainer.AppReason(object.App, explainer.AppVerdict(object.App)); reason != "" {
-			return explain.Rating{Severity: rating.Severity, Reason: reason}
-		}
-	}
 	problems := state.ProblemsOf(explainer.View, object.ObjectID)
-	if len(problems) > 0 && rating.Severity != explain.ChangeSeverity(object) {
+	if len(problems) > 0 && rating.Severity != explain.ChangeSeverity(explainer.View, object) {
 		rating.Reason = problems[0].Summary
 	}
 	return rating
@@ -57,7 +56,7 @@ func (h healthDeriver) rateChange(change *model.Change) *model.Change {
 		return change
 	}
 	v := h.area.ViewOf(h.scope)
-	rating := explain.RecordRating(change)
+	rating := explain.RecordRating(v, change)
 	if present := presentUnlessOutdated(v, change); present != nil {
 		rating = explain.WatchedRating(v, present, h.newExplainer)
 	}
@@ -95,7 +94,7 @@ func presentUnlessOutdated(v View, change *model.Change) *model.Change {
 	if isSilent(node) && node.StatusSince.After(change.At) {
 		return nil
 	}
-	if present != change && explain.RecordRating(present) != explain.RecordRating(change) {
+	if present != change && explain.RecordRating(v, present) != explain.RecordRating(v, change) {
 		return nil
 	}
 	return present

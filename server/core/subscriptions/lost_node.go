@@ -52,7 +52,7 @@ func relistNamesakes(v View, name model.NodeID, wants func(*model.Node) bool) (e
 	if hasLost && listed != nil {
 		object := state.PresentNode(v, listed)
 		object.Reason = state.NodeReason(listed)
-		events = append(events, watch.Consequence{Change: object, Severity: explain.ChangeSeverity(object)})
+		events = append(events, watch.Consequence{Change: object, Severity: explain.ChangeSeverity(v, object)})
 	}
 	return events
 }

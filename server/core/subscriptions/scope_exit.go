@@ -75,7 +75,7 @@ func (s scopeExits) Consequences(cause *model.Change) (found []watch.Consequence
 	for _, object := range append([]*model.Change{moved}, servicesBeforeMove(v, cause)...) {
 		if s.wants(object) {
 			object.At, object.Reason = cause.At, "it has moved to a node that this key may not see"
-			found = append(found, watch.Consequence{Change: object, Severity: explain.ChangeSeverity(object), Left: true})
+			found = append(found, watch.Consequence{Change: object, Severity: explain.ChangeSeverity(v, object), Left: true})
 		}
 	}
 	return found

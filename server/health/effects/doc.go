@@ -4,9 +4,9 @@
 // and cannot name the objects that go with the request. So the server describes each request from the present state.
 // The query planMutation and the fixes of problems both use these functions, and therefore say the same.
 //
-// A sentence begins in lower case and has no full stop. For example, [RemoveApp] returns:
+// A sentence begins in lower case and has no full stop. For example, [TerminateInstance] returns:
 //
-//	the app shop/web is deleted with its releases; volumes stay
-//	these replicas are deleted: web-1, web-2
-//	these domains are removed: shop.example
+//	instance dev (i-7) is terminated, and its disk is deleted; volumes stay
+//	these services are deleted: cache, web
+//	these domains are removed: dev.example
 package effects

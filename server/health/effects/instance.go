@@ -47,7 +47,7 @@ func TerminateInstance(v View, instance *model.Instance) Sentences {
 	}
 	sentences := Sentences{"instance " + name + " is terminated, and " + data}.
 		Naming("these services are deleted", servicesOf(v, instance.ID)).
-		Naming("these domains are removed", domainsOf(v, string(instance.ID)))
+		Naming("these domains are removed", DomainsOf(v, string(instance.ID)))
 	if base.ReplicaIn(v, instance) != nil {
 		return append(sentences, "its app starts another replica")
 	}
@@ -76,7 +76,7 @@ func RemoveService(v View, service *model.Service) Sentences {
 	if service.OwnsInstance {
 		sentences = append(sentences, "its instance "+string(service.InstanceID)+" is deleted with its disk").
 			Naming("the instance also has these services", servicesOf(v, service.InstanceID, service.ID)).
-			Naming("these domains are removed", domainsOf(v, string(service.InstanceID)))
+			Naming("these domains are removed", DomainsOf(v, string(service.InstanceID)))
 	}
 	if service.Replica != nil {
 		sentences = append(sentences, "its app starts another replica")

@@ -26,9 +26,9 @@ const theServer = "the server"
 
 // condition explains a condition of the cluster.
 func (e Explainer) condition(c *model.Condition) *model.Why {
-	w := e.begin(model.KindCluster, string(c.Name), string(c.Name), is(c.Name, severityOfConditionName(c.Name)))
+	w := e.Begin(model.KindCluster, string(c.Name), string(c.Name), is(c.Name, severityOfConditionName(c.Name)))
 	w.Summary, w.Evidence = problemcode.Title(c.Name), &model.Evidence{Reason: c.Reason}
-	w.because("%s", c.Reason)
+	w.AddReason("%s", c.Reason)
 	if problemcode.Has(c.Name, problemcode.HasSymptoms) { // which have the remedies
 		return w.Why
 	}
@@ -38,37 +38,37 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	case model.FeedUnreachable, model.FeedFlawed:
 		w.feed(c.Reason)
 	case model.BackupLate:
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Back up by hand",
 			Text: "check the access to the backup destination, and the free space there and on the server. " +
 				"Meanwhile: %s",
 			Command: "muster backup create muster.backup",
 		})
 	case model.Insecure:
-		w.advise(model.Remedy{Title: "Use TLS", Text: "start the server without --insecure"})
+		w.Advise(model.Remedy{Title: "Use TLS", Text: "start the server without --insecure"})
 	case model.Restored:
 		w.adviseOnRestore()
 	case model.ServersAtRisk:
 		if slices.ContainsFunc(w.Facts.ListServers(), func(s *model.Server) bool { return s.LacksBackups }) {
-			w.advise(model.Remedy{
+			w.Advise(model.Remedy{
 				Title: "Share the backups",
 				Text:  "move the backups to S3 or to a network file system, and give every server that destination",
 			})
 		}
-		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
+		w.Advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
 	case model.NoIngress:
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes",
 		})
 	case model.AuthorityExpiring:
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Replace the authority", Text: "replace the authority, which causes no downtime: %s",
 			Command: "muster ca rotate",
 		})
 	case model.DiskLow, model.DiskFailed:
 		w.adviseOnServerDisk()
 	default:
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Read the log of the server", Text: "wait; if it lasts, read the log of the server: %s",
 			Command: "journalctl -u muster-server -n 50", Host: theServer,
 		})
@@ -76,7 +76,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	return w.Why
 }
 
-func (w answer) adviseOnRestore() {
+func (w Answer) adviseOnRestore() {
 	r := model.Remedy{Title: "Wait", Text: "nothing: this clears an hour after the restore, " +
 		"once all nodes have reported"}
 	isUnknown := func(s *model.Service) bool { return s.Status == model.ServiceUnknown }
@@ -93,56 +93,56 @@ func (w answer) adviseOnRestore() {
 			}
 		}
 	}
-	w.advise(r)
+	w.Advise(r)
 }
 
 // dialed matches the address of a NATS server that does not answer.
 var dialed = regexp.MustCompile(`dial tcp (\S+):\d+: `)
 
-func (w answer) feed(reason string) {
+func (w Answer) feed(reason string) {
 	if m := dialed.FindStringSubmatch(reason); m != nil {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Start NATS", Text: "start NATS on " + m[1] + "; the server reconnects by itself. With systemd: %s",
 			Command: "systemctl start nats-server", Host: m[1],
 		})
 	} else {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Repair NATS", Text: "correct what the reason names in NATS; the server retries by itself",
 		})
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Test the feed", Text: "then test the feed, as an ADMIN: %s", Command: "muster doctor --verify-feed",
 	})
 }
 
-func (w answer) brake() {
+func (w Answer) brake() {
 	var silent []string
 	for n := range w.View.LiveNodes() {
-		if isSilent(n) {
+		if IsSilent(n) {
 			silent = append(silent, string(n.ID))
 		}
 	}
-	w.because("these nodes are silent: %s", some(silent))
+	w.AddReason("these nodes are silent: %s", Some(silent))
 	w.adviseOnServerMove(nil)
-	w.advise(model.Remedy{Title: "Check the network", Text: "restore the network between the server and the nodes"})
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{Title: "Check the network", Text: "restore the network between the server and the nodes"})
+	w.Advise(model.Remedy{
 		Title: "Release partition protection", Text: "if the nodes are really gone: %s",
 		Command: "muster brake release", Mutation: Mutation("releaseBrake"),
-		Affects: "the replicas of these nodes move, and the nodes are pruned unless they return: " + some(silent),
+		Affects: "the replicas of these nodes move, and the nodes are pruned unless they return: " + Some(silent),
 	})
 }
 
 // failedPull explains an image that the server could not pull.
 func (e Explainer) failedPull(p FailedPull) *model.Why {
-	w := e.begin(model.KindImage, p.Name, p.Name, is("FAILED", model.SeverityWarning))
+	w := e.Begin(model.KindImage, p.Name, p.Name, is("FAILED", model.SeverityWarning))
 	w.Summary = fmt.Sprintf("image %s could not be pulled, %s ago", p.Reference, phrase.Ago(e.Now, p.At))
 	w.Evidence = &model.Evidence{Reason: p.Reason}
-	w.because("%s", p.Reason)
+	w.AddReason("%s", p.Reason)
 	again := pull(p.Name, p.Reference)
 	again.Text = "check the reference and its registry, then pull it again: %s"
-	w.advise(again)
+	w.Advise(again)
 	if ref, err := imageref.Parse(p.Reference); err == nil {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Log in", Text: "if the image is private: %s", Command: "muster image login " + ref.Registry,
 		})
 	}

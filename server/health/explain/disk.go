@@ -38,7 +38,7 @@ type DiskShare struct {
 func stateParts() []string { return []string{"disks", "volumes", "images", "machines"} }
 
 // explainDiskShare says how much of a disk that lacks space is taken by some data of muster.
-func (w answer) explainDiskShare(data string, share DiskShare, lack model.Reason) {
+func (w Answer) explainDiskShare(data string, share DiskShare, lack model.Reason) {
 	lacksInodes := lack.Code == model.BecauseNoInodes || lack.Code == model.BecauseInodesExhausted
 	isOnOtherDisks := share.Own > share.Used || slices.Contains(stateParts(), path.Base(lack.Subject))
 	if share.Used < mebibyte || lacksInodes || isOnOtherDisks {
@@ -52,13 +52,13 @@ func (w answer) explainDiskShare(data string, share DiskShare, lack model.Reason
 	default:
 		own = "less than 1 MiB"
 	}
-	w.because("%s take %s of the %d MiB in use there", data, own, share.Used/mebibyte)
+	w.AddReason("%s take %s of the %d MiB in use there", data, own, share.Used/mebibyte)
 }
 
-func (w answer) adviseOnServerDisk() {
+func (w Answer) adviseOnServerDisk() {
 	share := w.Facts.ServerDiskShare()
 	if share.Hangs {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Repair the storage",
 			Text: "make the disk of the server's data directory respond again; the server then continues by itself. " +
 				"The kernel's log may name the fault: %s",
@@ -78,13 +78,13 @@ func (w answer) adviseOnServerDisk() {
 		remedy.Text = "free space on the disk of the server's data directory, or repair it; this shows what fills it: %s"
 		remedy.Command = phrase.FindLargeDirectories(share.Path)
 	}
-	w.advise(remedy)
+	w.Advise(remedy)
 	w.adviseOnUnusedImages()
 }
 
-func (w answer) adviseOnUnusedImages() {
+func (w Answer) adviseOnUnusedImages() {
 	if images := w.Facts.UnusedImages(); images.Bytes > 0 {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Delete unused images",
 			Text: "unused images take " + images.describeSize() + " on the server; " +
 				"delete them, including those that you have built or imported: %s",
@@ -93,7 +93,7 @@ func (w answer) adviseOnUnusedImages() {
 	}
 }
 
-func (w answer) adviseOnKeptVolumes(n *model.Node) {
+func (w Answer) adviseOnKeptVolumes(n *model.Node) {
 	kept := w.Facts.KeptVolumesOn(n)
 	freesNothing := kept.Bytes < mebibyte && !kept.IsPartial
 	if len(kept.Names) == 0 || freesNothing {
@@ -103,7 +103,7 @@ func (w answer) adviseOnKeptVolumes(n *model.Node) {
 	if kept.Bytes < mebibyte {
 		size = "are not measured yet"
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:   "Delete kept volumes",
 		Text:    "the volumes that restores and moves have kept on " + string(n.ID) + " " + size + "; once nobody needs them: %s",
 		Command: "muster volume remove " + strings.Join(kept.Names[:min(len(kept.Names), model.MaxPage)], " "),

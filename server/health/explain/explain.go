@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/crashlog"
-	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 )
@@ -27,32 +26,18 @@ type Facts interface {
 	// ManualEntries returns the entries of a service that were also added by hand.
 	ManualEntries(*model.Service) []model.Registration
 	Refusals(*model.Instance) []*model.Refusal
-	VolumeRecordsOf(*model.App) []*model.VolumeRecord
-	WarningsOf(*model.App) []model.Warning
 	Symptoms() []state.Symptom
-	SymptomsOf(owner model.AppID) []state.Symptom
+	SymptomsOf(owner model.OwnerID) []state.Symptom
 	// HasIngressReports reports whether the symptoms have the reports of all ingresses.
 	HasIngressReports() bool
-	ProjectOf(*model.App) *model.Project
-	// OperationsOn returns the operations that hold an app or its volumes, apart from rollouts and migrations.
-	OperationsOn(*model.App) []*model.Operation
-	HasHosts(*model.App) bool
-	// DeferredHosts describes the changes of domains that wait for an update, and concern some apps of a project.
-	DeferredHosts(...*model.App) []string
-	// MissedSecrets returns the secrets of which an app runs a former value, with no rollout under way.
-	MissedSecrets(*model.App) []string
 	// OutdatedSecrets returns the secrets of which a deployed service has a previous value.
 	OutdatedSecrets(*model.Service) []string
-	// ServedAt returns when a request to an app last succeeded; zero: unknown.
-	ServedAt(*model.App) time.Time
 	// ProjectOfVolume returns the project whose app or job uses a volume or has left it behind, or "".
 	ProjectOfVolume(name string) string
 	// DataLostWith returns the projects and persistent instances whose volumes await the recovery of a node.
 	DataLostWith(*model.Node) []string
 	// UnsavedOn returns those of their volumes that have no backup: because backups are turned off, and the others.
 	UnsavedOn(*model.Node) (turnedOff, others []string)
-	// RecoverCommand returns the command that recovers an app, and the volumes that it starts empty.
-	RecoverCommand(*model.App) (command string, emptied []string)
 	// UnusedImages returns what a prune of all images would free on the server.
 	UnusedImages() SpareData
 	// KeptVolumesOn returns the previous copies of volumes on a node that are safe to delete.
@@ -85,53 +70,11 @@ type Explainer struct {
 	Facts Facts
 	Now   time.Time
 	Until int64 // for Why.Until
-
-	isForProblem bool // the explanation is stored in the change log, and sent in alerts
-}
-
-// forProblem returns an explainer whose texts have no part of a stored variable.
-func (e Explainer) forProblem() Explainer {
-	e.isForProblem = true
-	return e
-}
-
-// answer is an explanation in the making.
-type answer struct {
-	Explainer
-	*model.Why
-}
-
-func (e Explainer) begin(kind model.ChangeKind, id, name string, v model.Verdict) answer {
-	return answer{e, &model.Why{
-		Verdict: v, Kind: kind, ID: id, Name: name, LogID: id, CauseID: id, Until: e.Until,
-		Because: []string{}, Remedies: []*model.Remedy{}, Problems: []*model.Why{}, Notices: []*model.Why{},
-	}}
-}
-
-func (w answer) because(format string, args ...any) {
-	w.Because = append(w.Because, strings.TrimSuffix(fmt.Sprintf(format, args...), ": "))
-}
-
-// noteOutputs records output of programs that the explanation may quote.
-func (w answer) noteOutputs(outputs ...string) {
-	for _, output := range outputs {
-		if output != "" {
-			w.Outputs = append(w.Outputs, output)
-		}
-	}
-}
-
-// advise adds a remedy. Its text may have one %s for the command.
-func (w answer) advise(r model.Remedy) {
-	r.Text = strings.Replace(r.Text, "%s", r.Command, 1)
-	if !slices.ContainsFunc(w.Remedies, func(o *model.Remedy) bool { return o.Text == r.Text }) {
-		w.Remedies = append(w.Remedies, &r)
-	}
-}
-
-// look advises to explain another object.
-func (w answer) look(text, id, name string) {
-	w.advise(model.Remedy{Title: "Look at " + name, Text: text, Command: "muster why " + id, Object: id})
+	// Extension judges the kinds that the core does not know. It may be nil.
+	Extension Judge
+	// IsForProblem reports that the explanation is stored in the change log, and sent in alerts. Its texts then have no
+	// part of a stored variable.
+	IsForProblem bool
 }
 
 // Mutation returns the document of a mutation. input has the names and the values of its fields in turn.
@@ -152,33 +95,21 @@ func lastLines(text string) string {
 	return strings.Join(crashlog.Excerpt(text, most), "\n")
 }
 
-// named is the number of objects that a sentence names. It counts the others.
-const named = 5
+// MaxNamed is the number of objects that a sentence names. It counts the others.
+const MaxNamed = 5
 
-func some(names []string) string {
-	if len(names) > named {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:named], ", "), len(names)-named)
+// Some joins the first names with commas, and counts the others.
+func Some(names []string) string {
+	if len(names) > MaxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:MaxNamed], ", "), len(names)-MaxNamed)
 	}
 	return strings.Join(names, ", ")
 }
 
-// label returns an id, with the name if that differs.
-func label[ID ~string](id ID, name string) string {
+// Label returns an id, with the name if that differs.
+func Label[ID ~string](id ID, name string) string {
 	if name == string(id) {
 		return name
 	}
 	return fmt.Sprintf("%s (%s)", id, name)
-}
-
-// withoutRepetitions returns the explanation with each cause stated once. Replicas and dependents quote the same one.
-func (w answer) withoutRepetitions() *model.Why {
-	var causes phrase.Causes
-	lines := []string{}
-	for _, line := range w.Because {
-		if short := causes.Shorten(line); short != "" {
-			lines = append(lines, short)
-		}
-	}
-	w.Because = lines
-	return w.Why
 }

@@ -13,19 +13,19 @@ import (
 
 // Instance explains an instance.
 func (e Explainer) Instance(i *model.Instance) *model.Why {
-	w := e.begin(model.KindInstance, string(i.ID), i.Name, e.InstanceVerdict(i))
+	w := e.Begin(model.KindInstance, string(i.ID), i.Name, e.InstanceVerdict(i))
 	w.Evidence = e.Facts.InstanceEvidence(i)
-	w.Summary = fmt.Sprintf("instance %s is %s", label(i.ID, i.Name), i.Status)
+	w.Summary = fmt.Sprintf("instance %s is %s", Label(i.ID, i.Name), i.Status)
 	n := e.liveNode(i)
 	if n != nil {
 		w.Summary += " on " + string(n.ID)
 	}
 	w.Summary += remark(w.Verdict)
-	w.adviseOnMemory(i)
+	w.AdviseOnMemory(i)
 	w.instance(i, n)
 	w.itsServices(i, n)
 	w.Well = len(w.Because) == 0
-	w.explainSymptoms(e.domainSymptoms(i))
+	w.AddSymptoms(e.domainSymptoms(i))
 	said := len(w.Because)
 	if n != nil {
 		w.nodeConditions(n, w.ID)
@@ -33,7 +33,7 @@ func (e Explainer) Instance(i *model.Instance) *model.Why {
 	switch {
 	case said > 0, n != nil && n.HasCondition(model.Simulated, ""):
 	case len(w.Because) == 0:
-		w.because("its process runs, and its node and services are healthy")
+		w.AddReason("its process runs, and its node and services are healthy")
 	default:
 		w.Because = slices.Insert(w.Because, 0, "its process runs, and its services are healthy")
 	}
@@ -46,9 +46,9 @@ func remark(v model.Verdict) string {
 	switch v.State {
 	case stuck:
 		return ", and is stuck"
-	case unreachable:
+	case Unreachable:
 		return ", as far as is known: the node is silent"
-	case unstable:
+	case Unstable:
 		return ", and keeps crashing"
 	case withheld:
 		return ", but is not in the discovery feed"
@@ -64,9 +64,9 @@ func (e Explainer) liveNode(i *model.Instance) *model.Node {
 }
 
 // instance explains the status of an instance. n is its node, if that is in the cluster.
-func (w answer) instance(i *model.Instance, n *model.Node) {
+func (w Answer) instance(i *model.Instance, n *model.Node) {
 	ofNode := ""
-	if isSilent(n) {
+	if IsSilent(n) {
 		ofNode = fmt.Sprintf("its node %s is %s: %s", n.ID, n.Status, n.StatusReason)
 		defer w.adviseInstanceRecovery(i) // after the look at its node
 	}
@@ -77,17 +77,17 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 		w.blameNode(n, ofNode)
 		w.explainRescue(i)
 	case model.Provisioning:
-		if i.IsBooting() && !isSilent(n) {
+		if i.IsBooting() && !IsSilent(n) {
 			w.explainBoot(i)
 			return
 		}
-		w.because("its node is preparing it: %s", i.StatusReason)
+		w.AddReason("its node is preparing it: %s", i.StatusReason)
 		w.blameNode(n, ofNode)
 		w.follow("--instance", string(i.ID))
 	case model.Failed, model.Stopped:
 		w.ended(i)
 	case model.Lost:
-		w.because("%s", orNothing(i.StatusReason))
+		w.AddReason("%s", orNothing(i.StatusReason))
 		w.adviseNodeReturn(i, "launch another one")
 		w.adviseInstanceRecovery(i)
 		w.terminate(i, "or give it up with its disk: %s")
@@ -95,84 +95,84 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 		if w.explainFormerReplica(i) {
 			return
 		}
-		w.because("its node runs it, but the server has no record of it: %s", i.StatusReason)
+		w.AddReason("its node runs it, but the server has no record of it: %s", i.StatusReason)
 		w.adopt(i.ID, "manage it: %s")
 		w.terminate(i, "or terminate it, which deletes its disk: %s")
 	case model.Stopping, model.Terminating:
-		w.because("%s", orNothing(i.StatusReason))
+		w.AddReason("%s", orNothing(i.StatusReason))
 		w.ends(n, ofNode)
 	default:
-		w.because("%s", orNothing(i.StatusReason))
+		w.AddReason("%s", orNothing(i.StatusReason))
 	}
 }
 
 // blameNode names a silent node as the cause. Without a reason it does nothing.
-func (w answer) blameNode(n *model.Node, reason string) {
+func (w Answer) blameNode(n *model.Node, reason string) {
 	if reason != "" {
-		w.because("%s", reason)
-		w.look("check its node: %s", string(n.ID), "node "+string(n.ID))
+		w.AddReason("%s", reason)
+		w.LookAt("check its node: %s", string(n.ID), "node "+string(n.ID))
 		w.CauseID = string(n.UID)
 	}
 }
 
 // ends explains why something that should end does not.
-func (w answer) ends(n *model.Node, ofNode string) {
+func (w Answer) ends(n *model.Node, ofNode string) {
 	switch {
 	case ofNode != "":
 		w.blameNode(n, "its node has to stop it first: "+ofNode)
 		w.removeNode(n)
 	case w.State == stuck && n != nil:
-		w.because("its node has not confirmed the stop for more than %s", phrase.Span(stuckAfter))
-		w.advise(model.Remedy{
+		w.AddReason("its node has not confirmed the stop for more than %s", phrase.Span(stuckAfter))
+		w.Advise(model.Remedy{
 			Title: "Read the log of the agent", Text: "read the log of the agent on " + n.Hostname + ": %s",
 			Command: "journalctl -u muster-agent -n 50", Host: n.Hostname,
 		})
 	}
 }
 
-func (w answer) follow(flag, id string) {
-	w.advise(model.Remedy{
+func (w Answer) follow(flag, id string) {
+	w.Advise(model.Remedy{
 		Title: "Follow its progress", Text: "follow its progress: %s", Command: "muster watch " + flag + " " + id,
 	})
 }
 
-func (w answer) adopt(id model.InstanceID, text string) {
-	w.advise(model.Remedy{
+func (w Answer) adopt(id model.InstanceID, text string) {
+	w.Advise(model.Remedy{
 		Title: "Adopt it", Text: text,
 		Command: "muster instance adopt " + string(id), Mutation: Mutation("adoptInstance", "id", id),
 	})
 }
 
-func (w answer) terminate(i *model.Instance, text string) {
+func (w Answer) terminate(i *model.Instance, text string) {
 	if i.Protected {
 		return
 	}
 	if i.Root != nil {
 		text = "or terminate it, which keeps its root volume: %s"
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
 		Command: "muster instance terminate " + string(i.ID), Mutation: Mutation("terminateInstance", "id", i.ID),
 		Affects: effects.TerminateInstance(w.View, i).String(),
 	})
 }
 
-// supplyImage advises on an image that neither the server nor a node has.
-func (w answer) supplyImage(name string) {
+// AdviseOnMissingImage advises on an image that neither the server nor a node has.
+func (w Draft) AdviseOnMissingImage(name string) {
 	if name == "minimal" {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Build the image", Text: "build the image on each node that lacks it, as root: %s",
 			Command: "muster image build-minimal",
 		})
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Pull the image", Text: "import the image, or pull it: %s",
 		Command: "muster image pull REFERENCE --as " + name,
 	})
 }
 
 // waits explains why no node accepts the instance.
-func (w answer) waits(i *model.Instance) {
+func (w Answer) waits(i *model.Instance) {
 	if state.IsPendingClone(i) {
 		w.explainClone(i)
 		return
@@ -181,19 +181,19 @@ func (w answer) waits(i *model.Instance) {
 	w.refused(refusals)
 	for _, r := range refusals {
 		if r.ReasonCode == model.BecauseImageMissing {
-			w.supplyImage(i.BaseImage)
+			w.AdviseOnMissingImage(i.BaseImage)
 		}
-		if r.ReasonCode == model.BecauseCordoned && len(w.Remedies) < named {
-			w.uncordon(r.NodeID, "allow new instances on the node: %s")
+		if r.ReasonCode == model.BecauseCordoned && len(w.Remedies) < MaxNamed {
+			w.AdviseUncordon(r.NodeID, "allow new instances on the node: %s")
 		}
 	}
 	if len(refusals) == 0 {
-		w.because("%s", orNothing(i.StatusReason))
+		w.AddReason("%s", orNothing(i.StatusReason))
 	}
 	if i.QueueDeadline != nil {
-		w.because("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
+		w.AddReason("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has capacity",
 		Command: "muster token create",
 	})
@@ -201,7 +201,7 @@ func (w answer) waits(i *model.Instance) {
 }
 
 // refused adds each reason once, with the nodes that give it.
-func (w answer) refused(refusals []*model.Refusal) {
+func (w Answer) refused(refusals []*model.Refusal) {
 	const mostReasons = 10
 	var reasons []string
 	nodes := map[string][]string{}
@@ -213,21 +213,21 @@ func (w answer) refused(refusals []*model.Refusal) {
 	}
 	for _, reason := range reasons[:min(len(reasons), mostReasons)] {
 		if len(nodes[reason]) == 1 {
-			w.because("node %s cannot run it: %s", nodes[reason][0], reason)
+			w.AddReason("node %s cannot run it: %s", nodes[reason][0], reason)
 		} else {
-			w.because("the nodes %s cannot run it, each for this reason: %s", some(nodes[reason]), reason)
+			w.AddReason("the nodes %s cannot run it, each for this reason: %s", Some(nodes[reason]), reason)
 		}
 	}
 	if len(reasons) > mostReasons {
-		w.because("the other nodes cannot run it either")
+		w.AddReason("the other nodes cannot run it either")
 	}
 }
 
 // ended explains why the instance does not run.
-func (w answer) ended(i *model.Instance) {
-	w.because("%s", orNothing(i.StatusReason))
+func (w Answer) ended(i *model.Instance) {
+	w.AddReason("%s", orNothing(i.StatusReason))
 	if i.Resumes() {
-		w.because("a restore or a move has stopped it, and it starts again as soon as it can")
+		w.AddReason("a restore or a move has stopped it, and it starts again as soon as it can")
 		return
 	}
 	if i.NodeUID == "" && i.Root != nil {
@@ -237,14 +237,14 @@ func (w answer) ended(i *model.Instance) {
 	// A start that fails after a reboot of the node leaves the status of the run before it.
 	isOfEarlierRun := i.Status == model.Failed && i.ExitCode != nil && *i.ExitCode == 0
 	if i.ExitCode != nil && i.ReasonCode() != model.BecauseExited && !isOfEarlierRun {
-		w.because("its process exited with status %d", *i.ExitCode)
+		w.AddReason("its process exited with status %d", *i.ExitCode)
 	}
 	if last := lastLines(terminalCode().ReplaceAllString(i.Output, "")); last != "" {
-		w.because("its last output:\n%s", last)
-		w.noteOutputs(last)
+		w.AddReason("its last output:\n%s", last)
+		w.NoteOutputs(last)
 	}
 	if i.RestartAt != nil {
-		w.because("it starts again at %s", i.RestartAt.Format(time.RFC3339))
+		w.AddReason("it starts again at %s", i.RestartAt.Format(time.RFC3339))
 	}
 	if i.ReasonCode() == model.BecauseKilledAfterGrace && i.AppPath == "" {
 		w.adviseLongerGrace(i)
@@ -258,12 +258,12 @@ func (w answer) ended(i *model.Instance) {
 		return
 	}
 	if i.Desired == model.WantStopped && i.Status == model.Stopped {
-		w.advise(start)
+		w.Advise(start)
 		return
 	}
 	w.output("read all of its output: %s", string(i.ID))
 	start.Text = "start it again: %s"
-	w.advise(start)
+	w.Advise(start)
 	if mayHaveABrokenDisk(i) {
 		w.adviseRescue(i)
 	}
@@ -273,24 +273,24 @@ func (w answer) ended(i *model.Instance) {
 }
 
 // adviseCheckOfMounts offers a start only with a confirmation.
-func (w answer) adviseCheckOfMounts(i *model.Instance, start model.Remedy) {
-	w.advise(model.Remedy{
+func (w Answer) adviseCheckOfMounts(i *model.Instance, start model.Remedy) {
+	w.Advise(model.Remedy{
 		Title:   "Check its mounts",
 		Text:    "compare its mounts with the volumes that exist, and correct them with muster instance update: %s",
 		Command: "muster volume list",
 	})
 	start.Text = "if they are right, start it: %s"
 	start.Affects = effects.StartInstance(i).String()
-	w.advise(start)
+	w.Advise(start)
 }
 
-func (w answer) output(text, id string) {
-	w.advise(model.Remedy{Title: "Read the output", Text: text, Command: "muster logs " + id, Object: id})
+func (w Answer) output(text, id string) {
+	w.Advise(model.Remedy{Title: "Read the output", Text: text, Command: "muster logs " + id, Object: id})
 }
 
 // itsServices adds the unhealthy services of a running instance.
-func (w answer) itsServices(i *model.Instance, n *model.Node) {
-	if i.Status != model.Running || i.Rescue || isSilent(n) { // its reason also applies to the services
+func (w Answer) itsServices(i *model.Instance, n *model.Node) {
+	if i.Status != model.Running || i.Rescue || IsSilent(n) { // its reason also applies to the services
 		return
 	}
 	for _, s := range w.View.ServicesOf(i.ID) {
@@ -298,15 +298,15 @@ func (w answer) itsServices(i *model.Instance, n *model.Node) {
 		if s.Gone() || s.LeftOutage || fine && !w.serviceVerdict(s, i, n).Severity.IsProblem() {
 			continue
 		}
-		w.because("its service %s (%s) is %s: %s", s.ID, s.Name, w.serviceState(s), w.serviceReason(s))
-		w.noteOutputs(s.Reason().Output)
-		w.look("check the service: %s", string(s.ID), "service "+s.Name)
+		w.AddReason("its service %s (%s) is %s: %s", s.ID, s.Name, w.ServiceState(s), w.ServiceReason(s))
+		w.NoteOutputs(s.Reason().Output)
+		w.LookAt("check the service: %s", string(s.ID), "service "+s.Name)
 		w.CauseID = string(s.ID)
 	}
 }
 
 // itsImage adds a note if an instance's image is no longer the newest of its name or tag. That is no problem.
-func (w answer) itsImage(i *model.Instance) {
+func (w Answer) itsImage(i *model.Instance) {
 	image := w.View.Image(i.BaseImage)
 	if i.ImageDigest == "" || i.Root != nil || i.Status == model.Terminated || image == nil || image.OCI == nil {
 		return
@@ -314,19 +314,19 @@ func (w answer) itsImage(i *model.Instance) {
 	runs, tag := phrase.ShortDigest(i.ImageDigest), w.Facts.Tag(image.Name)
 	switch {
 	case tag != nil && tag.Digest != "" && tag.Digest != image.Digest && tag.Digest != i.ImageDigest:
-		w.because("the tag %s has moved on to %s; the instance keeps %s, also when it restarts",
+		w.AddReason("the tag %s has moved on to %s; the instance keeps %s, also when it restarts",
 			image.OCI.Reference, phrase.ShortDigest(tag.Digest), runs)
 		r := pull(image.Name, image.OCI.Reference)
 		r.Text = "to update, run %s, remove it with --wait, and deploy or launch it again"
-		w.advise(r)
+		w.Advise(r)
 	case image.Digest != i.ImageDigest:
-		w.because("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
+		w.AddReason("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
 			image.Name, phrase.ShortDigest(image.Digest), runs)
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Update", Text: "to update, remove it with --wait, and deploy or launch it again",
 		})
 	case tag != nil && tag.Problem != "":
-		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
+		w.AddReason("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
 			tag.Problem)
 	}
 }
@@ -343,8 +343,8 @@ func pull(name, reference string) model.Remedy {
 }
 
 // adviseOnProcesses advises on an instance that has used up its processes, so that no command can kill any.
-func (w answer) adviseOnProcesses(id string) {
-	w.advise(model.Remedy{
+func (w Answer) adviseOnProcesses(id string) {
+	w.Advise(model.Remedy{
 		Title:    "Restart it",
 		Text:     "to free them, restart it: %s",
 		Command:  "muster instance restart " + id,

@@ -13,9 +13,9 @@ import (
 var terminalCode = lazy.Regexp(`\x1b(\[[0-9;?]*[A-Za-z]|M)|\r`)
 
 // explainBoot explains an instance whose systemd has not completed the boot.
-func (w answer) explainBoot(i *model.Instance) {
-	w.because("systemd is booting; muster exec, cp and logs work meanwhile")
-	w.advise(model.Remedy{
+func (w Answer) explainBoot(i *model.Instance) {
+	w.AddReason("systemd is booting; muster exec, cp and logs work meanwhile")
+	w.Advise(model.Remedy{
 		Title:   "See what it waits for",
 		Text:    "see what it waits for: %s",
 		Command: "muster exec " + string(i.ID) + " -- systemctl list-jobs",
@@ -31,8 +31,8 @@ func mayHaveABrokenDisk(i *model.Instance) bool {
 	return fails && i.Generation > 1 && i.AppPath == ""
 }
 
-func (w answer) adviseRescue(i *model.Instance) {
-	w.advise(model.Remedy{
+func (w Answer) adviseRescue(i *model.Instance) {
+	w.Advise(model.Remedy{
 		Title:   "Rescue " + i.Name,
 		Text:    "to repair its disk, start it without its init or command: %s",
 		Command: "muster instance rescue " + string(i.ID),
@@ -40,12 +40,12 @@ func (w answer) adviseRescue(i *model.Instance) {
 }
 
 // explainRescue adds nothing for an instance that was started normally.
-func (w answer) explainRescue(i *model.Instance) {
+func (w Answer) explainRescue(i *model.Instance) {
 	if !i.Rescue {
 		return
 	}
-	w.because("instance %s is in rescue mode: its init, command and services do not run", i.ID)
-	w.advise(model.Remedy{
+	w.AddReason("instance %s is in rescue mode: its init, command and services do not run", i.ID)
+	w.Advise(model.Remedy{
 		Title:    "Restart " + i.Name,
 		Text:     "after the repair, start it normally: %s",
 		Command:  "muster instance restart " + string(i.ID),
@@ -53,12 +53,12 @@ func (w answer) explainRescue(i *model.Instance) {
 	})
 }
 
-func (w answer) adviseLongerGrace(i *model.Instance) {
+func (w Answer) adviseLongerGrace(i *model.Instance) {
 	grace := 5 * time.Minute
 	if i.StopGrace != nil {
 		grace = min(max(grace, 2**i.StopGrace), model.MaxStopGrace)
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:   "Give it more time to stop",
 		Text:    "give it more time to stop: %s",
 		Command: fmt.Sprintf("muster instance update %s --stop-grace %.0fm", i.ID, grace.Minutes()),

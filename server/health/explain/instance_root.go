@@ -8,21 +8,21 @@ import (
 )
 
 // adviseInstanceRecovery offers the backups of a persistent instance whose node is lost.
-func (w answer) adviseInstanceRecovery(i *model.Instance) {
-	if w.adviseOnEndedKey(w.View.NodeByUID(i.NodeUID)) || !state.IsPersistent(i) {
+func (w Answer) adviseInstanceRecovery(i *model.Instance) {
+	if w.AdviseOnEndedKey(w.View.NodeByUID(i.NodeUID)) || !state.IsPersistent(i) {
 		return
 	}
 	o := w.View.VolumeRecord(i.Root.Volume)
 	if o != nil {
 		for _, kept := range o.Kept {
-			w.because("the previous data of %s is kept as %s on %s", o.Name, kept.Name, kept.Node)
+			w.AddReason("the previous data of %s is kept as %s on %s", o.Name, kept.Name, kept.Node)
 		}
 	}
 	if o == nil || len(o.Backups) == 0 || o.Backups[0].Foreign {
-		w.because("its root volume %s has no backup", i.Root.Volume)
+		w.AddReason("its root volume %s has no backup", i.Root.Volume)
 		return
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:    "Recover " + i.Name,
 		Text:     "if its node is lost, continue from the backup of " + o.Backups[0].At.Format(time.RFC3339) + ": %s",
 		Command:  "muster instance recover " + string(i.ID),
@@ -32,10 +32,10 @@ func (w answer) adviseInstanceRecovery(i *model.Instance) {
 }
 
 // explainClone explains a clone that waits for its volumes.
-func (w answer) explainClone(i *model.Instance) {
-	w.because("it is a clone that waits for its volumes: %s", i.StatusReason)
+func (w Answer) explainClone(i *model.Instance) {
+	w.AddReason("it is a clone that waits for its volumes: %s", i.StatusReason)
 	operation := state.ClonePrefix + string(i.ID)
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:    "Cancel the clone",
 		Text:     "wait for the clone, or cancel it: %s",
 		Command:  "muster operations " + operation + " --cancel",
@@ -45,12 +45,12 @@ func (w answer) explainClone(i *model.Instance) {
 }
 
 // adviseNodeReturn says how the node of a LOST instance brings it back.
-func (w answer) adviseNodeReturn(i *model.Instance, alternative string) {
+func (w Answer) adviseNodeReturn(i *model.Instance, alternative string) {
 	if n := w.View.NodeByUID(state.NodeOf(i)); n != nil && n.Forgotten {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Join again", Text: "if the forgotten node still has its disk, let it join again; or " + alternative,
 		})
 		return
 	}
-	w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or " + alternative})
+	w.Advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or " + alternative})
 }

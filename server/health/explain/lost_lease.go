@@ -11,17 +11,17 @@ import (
 // lostLeaseFinding has the key that the service had before its lease expired, so that its alert continues.
 func (e Explainer) lostLeaseFinding(lease *model.Service) *Finding {
 	finding := e.serviceFinding(lease, e.View.AnyInstance(lease.InstanceID), model.SeverityCritical)
-	finding.trace = func(tracer, *Finding) {} // the end of another problem would not bring the service back
+	finding.trace = func(Tracer, *Finding) {} // the end of another problem would not bring the service back
 	return finding
 }
 
 // explainLostLease explains an expired lease whose name is still down.
-func (w answer) explainLostLease(lease *model.Service) {
+func (w Answer) explainLostLease(lease *model.Service) {
 	w.Severity = model.SeverityCritical
-	w.Summary = fmt.Sprintf("service %s has expired, and %s", label(lease.ID, lease.Name), w.describeUnserved(lease))
-	w.because("a check was CRITICAL for %s, and no service has taken its place", phrase.Span(lease.RemoveAfter))
-	w.advise(model.Remedy{Title: "Start a successor", Text: "start its program, and register it again"})
-	w.advise(model.Remedy{
+	w.Summary = fmt.Sprintf("service %s has expired, and %s", Label(lease.ID, lease.Name), w.describeUnserved(lease))
+	w.AddReason("a check was CRITICAL for %s, and no service has taken its place", phrase.Span(lease.RemoveAfter))
+	w.Advise(model.Remedy{Title: "Start a successor", Text: "start its program, and register it again"})
+	w.Advise(model.Remedy{
 		Title:    "End the outage",
 		Text:     "or, if that name is no longer needed: %s",
 		Command:  "muster service remove " + string(lease.ID),

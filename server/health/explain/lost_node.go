@@ -56,10 +56,10 @@ func withEffects(cause *Finding, effects []*Finding) *Finding {
 	f.Explain = func() *model.Why {
 		why := cause.Explain()
 		var summaries []string
-		for _, effect := range effects[:min(len(effects), named)] {
+		for _, effect := range effects[:min(len(effects), MaxNamed)] {
 			summaries = append(summaries, cmp.Or(effect.Summary, effect.Explain().Summary))
 		}
-		if more := len(effects) - named; more > 0 {
+		if more := len(effects) - MaxNamed; more > 0 {
 			summaries = append(summaries, fmt.Sprintf("muster cluster health lists %d more", more))
 		}
 		why.Because = append(why.Because, "other problems follow from it: "+strings.Join(summaries, "; "))

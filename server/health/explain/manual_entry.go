@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ServiceWarnings names the checks of a service that do something else than they seem to, the entries that neither a
-// failure nor a maintenance withdraws, and the apps that cannot do without it.
+// ServiceWarnings names the checks of a service that do something else than they seem to, and the entries that
+// neither a failure nor a maintenance withdraws.
 func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.Warning) {
 	if service.Gone() {
 		return nil
@@ -23,15 +23,14 @@ func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.War
 			Acknowledge: "leave that entry out of --register",
 		})
 	}
-	warnings = append(warnings, e.warnOfUsers(service)...)
-	return append(warnings, e.warnOfLostNames(service)...)
+	return warnings
 }
 
-func (w answer) explainManualEntries(service *model.Service) {
+func (w Answer) explainManualEntries(service *model.Service) {
 	for _, entry := range w.Facts.ManualEntries(service) {
 		effect, removal := describeManualEntry(entry)
-		w.because("%s", effect)
-		w.advise(model.Remedy{Title: "Remove the manual entry", Text: "let the checks decide: %s", Command: removal})
+		w.AddReason("%s", effect)
+		w.Advise(model.Remedy{Title: "Remove the manual entry", Text: "let the checks decide: %s", Command: removal})
 	}
 }
 

@@ -7,11 +7,11 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// adviseOnMemory adds the remedy if the kernel has killed a process of an instance for lack of memory.
-func (w answer) adviseOnMemory(i *model.Instance) {
+// AdviseOnMemory adds the remedy if the kernel has killed a process of an instance for lack of memory.
+func (w Answer) AdviseOnMemory(i *model.Instance) {
 	if code := w.memoryKillIn(i); code != "" {
 		text, command := state.AdviseOnMemory(w.View, i, code)
-		w.advise(model.Remedy{Title: "Give it more memory", Text: text, Command: command})
+		w.Advise(model.Remedy{Title: "Give it more memory", Text: text, Command: command})
 	}
 }
 

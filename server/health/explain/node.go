@@ -14,7 +14,7 @@ import (
 
 // Node explains a node.
 func (e Explainer) Node(n *model.Node) *model.Why {
-	w := e.begin(model.KindNode, string(n.ID), string(n.ID), state.NodeVerdict(n))
+	w := e.Begin(model.KindNode, string(n.ID), string(n.ID), state.NodeVerdict(n))
 	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
 	w.Summary = fmt.Sprintf("node %s is %s for %s", n.ID, n.Status, phrase.Ago(e.Now, n.StatusSince))
 	switch n.Status {
@@ -23,23 +23,23 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 			w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
 		}
 		if w.Well = n.Schedulable; n.Schedulable {
-			w.because("%s, and it accepts %s", w.lastBeat(n), newInstances(n))
+			w.AddReason("%s, and it accepts %s", w.lastBeat(n), newInstances(n))
 		}
 	case model.Unhealthy:
 		w.silent(n)
 	default:
-		w.because("%s", n.StatusReason)
-		if w.adviseOnEndedKey(n) {
+		w.AddReason("%s", n.StatusReason)
+		if w.AdviseOnEndedKey(n) {
 			break
 		}
 		if n.Status == model.Pruned {
 			w.adviseOnServerMove(n)
 		}
 		if w.adviseNodeRecovery(n) {
-			w.advise(model.Remedy{Title: "Start its agent", Text: "or start its agent again to bring the node back"})
+			w.Advise(model.Remedy{Title: "Start its agent", Text: "or start its agent again to bring the node back"})
 			break
 		}
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title:   "Forget " + string(n.ID),
 			Text:    "start its agent again to bring the node back, or delete the node: %s",
 			Command: "muster node forget " + string(n.ID), Mutation: Mutation("forgetNode", "id", n.ID),
@@ -51,36 +51,37 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 	case !n.Live():
 	case n.Drain != nil:
 		if n.Drain.Removes {
-			w.because("it is removed as soon as its replicas have moved, unless you uncordon it")
+			w.AddReason("it is removed as soon as its replicas have moved, unless you uncordon it")
 		}
-		w.because("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
+		w.AddReason("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
 		if n.Drain.DataFailure != "" {
-			w.because("%s", n.Drain.DataFailure)
+			w.AddReason("%s", n.Drain.DataFailure)
 		}
 		if left := w.instancesOn(n, "the drain waits for "); left != "" && n.Drain.Done == nil {
-			w.because("%s", left)
-			w.advise(model.Remedy{
+			w.AddReason("%s", left)
+			w.Advise(model.Remedy{
 				Title: "See the plan", Text: "see what moves where, and what stays and why: %s",
 				Command: "muster node drain --plan " + string(n.ID),
 			})
 		}
-		w.uncordon(n.ID, "allow new instances again: %s")
+		w.AdviseUncordon(n.ID, "allow new instances again: %s")
 	case !n.Schedulable:
-		w.because("it is cordoned and accepts no new instances")
-		w.uncordon(n.ID, "allow new instances again: %s")
+		w.AddReason("it is cordoned and accepts no new instances")
+		w.AdviseUncordon(n.ID, "allow new instances again: %s")
 	}
 	return w.Why
 }
 
-func (w answer) uncordon(id model.NodeID, text string) {
-	w.advise(model.Remedy{
+// AdviseUncordon advises to uncordon a node. The text has a %s for the command.
+func (w Draft) AdviseUncordon(id model.NodeID, text string) {
+	w.Advise(model.Remedy{
 		Title: "Uncordon " + string(id), Text: text,
 		Command: "muster node uncordon " + string(id), Mutation: Mutation("uncordonNode", "id", id),
 	})
 }
 
 // lastBeat says when the last heartbeat was received. After a restart of the server, this can be long ago.
-func (w answer) lastBeat(n *model.Node) string {
+func (w Answer) lastBeat(n *model.Node) string {
 	if at := w.Facts.LastSeen(n); !at.IsZero() {
 		return "its last heartbeat came " + phrase.Ago(w.Now, at) + " ago"
 	}
@@ -101,7 +102,7 @@ func newInstances(n *model.Node) string {
 func (e Explainer) nodeCondition(n *model.Node, c model.NodeCondition) *model.Why {
 	only := *n
 	only.Conditions = []model.NodeCondition{c}
-	w := e.begin(model.KindNode, string(n.ID), string(n.ID), is(degraded, state.SeverityOfConditions(c)))
+	w := e.Begin(model.KindNode, string(n.ID), string(n.ID), is(degraded, state.SeverityOfConditions(c)))
 	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
 	w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
 	w.nodeConditions(&only, c.Object)
@@ -114,51 +115,51 @@ func (e Explainer) nodeCondition(n *model.Node, c model.NodeCondition) *model.Wh
 }
 
 // silent adds what the server observed of an unreachable node.
-func (w answer) silent(n *model.Node) {
-	w.because("%s", n.StatusReason)
+func (w Answer) silent(n *model.Node) {
+	w.AddReason("%s", n.StatusReason)
 	if e := w.Evidence; e != nil && e.Silence != nil {
-		w.because("its last heartbeat was %s ago; %s missed since then",
+		w.AddReason("its last heartbeat was %s ago; %s missed since then",
 			phrase.Span(e.Silence.Round(time.Second)), phrase.Counted(*e.MissedBeats, "heartbeat"))
 	}
 	if names := w.instancesOn(n, "it is unknown whether its instances still run: "); names != "" {
-		w.because("%s", names)
+		w.AddReason("%s", names)
 	}
-	if w.adviseOnEndedKey(n) {
+	if w.AdviseOnEndedKey(n) {
 		return
 	}
 	w.adviseOnServerMove(n)
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Check its agent", Text: "check its agent on " + n.Hostname + ": %s",
 		Command: "systemctl status muster-agent", Host: n.Hostname,
 	})
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Restart its agent", Text: "run on " + n.Hostname + ", as root: %s",
 		Command: "systemctl restart muster-agent", Host: n.Hostname,
 	})
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Check the machine", Text: "check the machine itself: %s", Command: "muster doctor", Host: n.Hostname,
 	})
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Check the connection", Text: "check the connection: request the server's /healthz from there",
 	})
 	w.removeNode(n)
 }
 
 // adviseNodeRecovery reports whether a lost node has the data of a project or a persistent instance.
-func (w answer) adviseNodeRecovery(n *model.Node) bool {
+func (w Answer) adviseNodeRecovery(n *model.Node) bool {
 	names := w.Facts.DataLostWith(n)
 	if len(names) == 0 {
 		return false
 	}
-	w.because("node %s has the only live data of %s", n.ID, some(names))
+	w.AddReason("node %s has the only live data of %s", n.ID, Some(names))
 	command := "muster node recover " + string(n.ID)
 	if turnedOff, others := w.Facts.UnsavedOn(n); len(others) > 0 {
-		w.because("there is no backup of %s", some(slices.Concat(others, turnedOff)))
+		w.AddReason("there is no backup of %s", Some(slices.Concat(others, turnedOff)))
 	} else if len(turnedOff) > 0 {
-		w.because("backups are turned off for %s, which a recovery starts empty", some(turnedOff))
+		w.AddReason("backups are turned off for %s, which a recovery starts empty", Some(turnedOff))
 		command += " --allow-empty"
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:   "Recover " + string(n.ID),
 		Text:    "if the machine will not return soon, continue from the backups; this shows a plan and asks: %s",
 		Command: command,
@@ -167,11 +168,11 @@ func (w answer) adviseNodeRecovery(n *model.Node) bool {
 }
 
 // removeNode advises the recovery instead while that is due, because a removal brings no data back.
-func (w answer) removeNode(n *model.Node) {
-	if w.adviseOnEndedKey(n) || w.adviseNodeRecovery(n) {
+func (w Answer) removeNode(n *model.Node) {
+	if w.AdviseOnEndedKey(n) || w.adviseNodeRecovery(n) {
 		return
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
 		Command: "muster node remove --force " + string(n.ID), Mutation: Mutation("removeNode", "id", n.ID),
 		Affects: effects.RemoveNode(w.View, n, nil).String(),
@@ -179,7 +180,7 @@ func (w answer) removeNode(n *model.Node) {
 }
 
 // instancesOn returns the prefix and the names of a node's instances, or "" when it has none.
-func (w answer) instancesOn(n *model.Node, prefix string) string {
+func (w Answer) instancesOn(n *model.Node, prefix string) string {
 	var names []string
 	for i := range w.View.InstancesOn(n.UID) {
 		if i.Status != model.Terminated {
@@ -189,7 +190,7 @@ func (w answer) instancesOn(n *model.Node, prefix string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return prefix + some(names)
+	return prefix + Some(names)
 }
 
 // largeDirectories returns the command that shows what fills a disk, or "".
@@ -205,7 +206,7 @@ func largeDirectories(full model.Reason) string {
 
 // nodeConditions adds the problems of the whole node and of the given objects. The answer about a node itself also has
 // the services that flap on it.
-func (w answer) nodeConditions(n *model.Node, objects ...string) {
+func (w Answer) nodeConditions(n *model.Node, objects ...string) {
 	ofNode := w.Kind == model.KindNode
 	for _, c := range n.Conditions {
 		concerns := c.Object == "" || slices.Contains(objects, c.Object) ||
@@ -215,16 +216,16 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			continue
 		}
 		w.Well = w.Well && c.Notice
-		w.because("node %s: %s", n.ID, c.Message)
+		w.AddReason("node %s: %s", n.ID, c.Message)
 		if c.Code == model.MissingVolume { // a drain would move nothing
-			w.adviseOnMissingVolume(n, c)
+			w.AdviseOnMissingVolume(n, c)
 			continue
 		}
 		if c.Code == model.OutOfProcesses {
 			w.adviseOnProcesses(c.Object)
 		}
 		if c.Code == model.PathMissing { // its message has the remedy
-			w.advise(model.Remedy{
+			w.Advise(model.Remedy{
 				Title: "See the paths", Text: "repair the path as said above, and check it: %s",
 				Command: "muster node show " + string(n.ID),
 			})
@@ -237,7 +238,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			onHost.Title, onHost.Command = "Find what fills the disk", largeDirectories(c.Reason())
 		}
 		if onHost.Command != "" {
-			w.advise(onHost)
+			w.Advise(onHost)
 		}
 		if c.Code == model.DiskFull && ofNode { // the key of a project reads the problems of its apps
 			w.explainDiskShare("muster's volumes and instances", w.Facts.DiskShareOf(n), c.Reason())
@@ -251,8 +252,8 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 	}
 }
 
-func (w answer) drain(n *model.Node) {
-	w.advise(model.Remedy{
+func (w Answer) drain(n *model.Node) {
+	w.Advise(model.Remedy{
 		Title: "Drain " + string(n.ID), Text: "or move its replicas to other nodes: %s",
 		Command: "muster node drain " + string(n.ID), Mutation: Mutation("drainNode", "id", n.ID),
 		Affects: effects.DrainNode(n).String() + w.instancesOn(n, "; it runs "),

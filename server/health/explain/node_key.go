@@ -7,9 +7,9 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// adviseOnEndedKey reports whether a node, which may be nil, is silent because its key was revoked or has expired. It
+// AdviseOnEndedKey reports whether a node, which may be nil, is silent because its key was revoked or has expired. It
 // then names the key and the way back. The machine still has its data, so callers advise no recovery from backups.
-func (w answer) adviseOnEndedKey(n *model.Node) bool {
+func (w Answer) AdviseOnEndedKey(n *model.Node) bool {
 	key := w.keyThatSilenced(n)
 	if key == nil {
 		return false
@@ -20,24 +20,24 @@ func (w answer) adviseOnEndedKey(n *model.Node) bool {
 	}
 	cause := fmt.Sprintf("the server refuses the agent of node %s, because its key %s (%s) %s",
 		n.ID, key.ID, key.Name, how)
-	if !w.hasSaid(cause) {
-		w.because("%s", cause)
+	if !w.HasSaid(cause) {
+		w.AddReason("%s", cause)
 	}
 	if key.NodeUID == "" {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title:   "Create a key",
 			Text:    "create a new key, and start the agent on " + n.Hostname + " with it: %s",
 			Command: fmt.Sprintf("muster key create node-%s --role NODE --node %[1]s", n.ID),
 		})
 		return true
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title:   "Forget " + string(n.ID),
 		Text:    "to let the machine join again with its instances and volumes, first free its name: %s",
 		Command: fmt.Sprintf("muster node forget %s --acknowledge %s:%[1]s", n.ID, model.WarnNodeInUse),
 	})
-	w.advise(model.Remedy{Title: "Create a token", Text: "then create a token: %s", Command: "muster token create"})
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{Title: "Create a token", Text: "then create a token: %s", Command: "muster token create"})
+	w.Advise(model.Remedy{
 		Title:   "Join again",
 		Text:    "then stop the agent on " + n.Hostname + ", and run there as root: %s",
 		Command: "muster agent --join TOKEN@HOST",
@@ -48,7 +48,7 @@ func (w answer) adviseOnEndedKey(n *model.Node) bool {
 
 // keyThatSilenced is state.KeyThatSilenced without a key that was created by hand, and merely matches the name of a node
 // whose agent was heard after the key had ended.
-func (w answer) keyThatSilenced(n *model.Node) *model.AccessKey {
+func (w Answer) keyThatSilenced(n *model.Node) *model.AccessKey {
 	key := state.KeyThatSilenced(w.View, n)
 	if key == nil || key.NodeUID != "" {
 		return key
@@ -57,19 +57,4 @@ func (w answer) keyThatSilenced(n *model.Node) *model.AccessKey {
 		return nil
 	}
 	return key
-}
-
-// adviseOnEndedKeyOfApp is adviseOnEndedKey for the nodes that have the data or the replicas of an app.
-func (w answer) adviseOnEndedKeyOfApp(a *model.App) bool {
-	for _, volume := range w.Facts.VolumeRecordsOf(a) {
-		if w.adviseOnEndedKey(w.View.NodeByUID(volume.Home)) {
-			return true
-		}
-	}
-	for replica := range w.View.ReplicasOf(a.ID) {
-		if w.adviseOnEndedKey(w.View.NodeByUID(state.NodeOfService(w.View, replica))) {
-			return true
-		}
-	}
-	return false
 }

@@ -29,8 +29,8 @@ type Rating struct {
 
 // RecordRating rates the record that a change has given its object. For a deletion, and for other kinds than nodes,
 // instances and services, the reason is that of the change.
-func RecordRating(change *model.Change) Rating {
-	rating := Rating{ChangeSeverity(change), change.Reason}
+func RecordRating(v state.View, change *model.Change) Rating {
+	rating := Rating{ChangeSeverity(v, change), change.Reason}
 	switch {
 	case change.Deleted:
 	case change.Kind == model.KindNode:
@@ -63,7 +63,7 @@ func storedServiceRating(v state.View, service *model.Service, instance *model.I
 	severity := placedService(service, instance, node).Severity
 	switch {
 	case severity == state.ServiceRecordVerdict(service).Severity:
-	case isSilent(node):
+	case IsSilent(node):
 		return Rating{severity, reasonOfNode(node)}
 	case instance == nil:
 		return Rating{severity, "its instance is gone"}
@@ -115,10 +115,11 @@ func troubleOf(node *model.Node, id string) string {
 
 // ServiceRating rates a service as queries do.
 func (e Explainer) ServiceRating(service *model.Service) Rating {
-	return e.rateService(service, e.ServiceVerdict(service))
+	return e.RateService(service, e.ServiceVerdict(service))
 }
 
-func (e Explainer) rateService(service *model.Service, verdict model.Verdict) Rating {
+// RateService is ServiceRating for a caller that has the verdict already.
+func (e Explainer) RateService(service *model.Service, verdict model.Verdict) Rating {
 	instance := e.View.AnyInstance(service.InstanceID)
 	node := e.View.NodeByUID(state.NodeOf(instance))
 	stored := storedServiceRating(e.View, service, instance, node)
@@ -130,7 +131,7 @@ func (e Explainer) rateService(service *model.Service, verdict model.Verdict) Ra
 	case verdict.State == stuck:
 		return Rating{verdict.Severity, stuckReason(service.Status)}
 	}
-	reason := cmp.Or(e.serviceReason(service), checkWarningOf(service), e.describeOutdatedSecrets(service))
+	reason := cmp.Or(e.ServiceReason(service), checkWarningOf(service), e.describeOutdatedSecrets(service))
 	return Rating{verdict.Severity, cmp.Or(reason, "it is "+verdict.State)}
 }
 
@@ -143,7 +144,7 @@ func stuckReason[S ~string](status S) string {
 func WatchedRating(v state.View, object *model.Change, explainer func() Explainer) Rating {
 	switch {
 	case object.Kind == model.KindNode:
-		return RecordRating(object)
+		return RecordRating(v, object)
 	case !state.IsBeyondRecords(v, object):
 		return StoredRating(v, object, v.NodeByUID(state.NodeOf(InstanceOf(v, object))))
 	case object.Service != nil:

@@ -37,14 +37,14 @@ func (m ServerMove) isOnServer(node *model.Node) bool {
 
 // adviseOnServerMove says how to point a silent agent at the server, if that has lost its address. node is nil for all
 // agents.
-func (w answer) adviseOnServerMove(node *model.Node) {
+func (w Answer) adviseOnServerMove(node *model.Node) {
 	move := w.Facts.ServerMove()
 	if !move.From.IsValid() || move.isOnServer(node) {
 		return
 	}
-	w.because("the server no longer has the address %s, at which the agents reached it", move.From)
+	w.AddReason("the server no longer has the address %s, at which the agents reached it", move.From)
 	if len(move.To) == 0 {
-		w.advise(model.Remedy{
+		w.Advise(model.Remedy{
 			Title: "Listen for other machines",
 			Text: "the server listens only on loopback: set MUSTER_LISTEN=0.0.0.0:9000 in /etc/default/muster-server, " +
 				"and restart it: %s",
@@ -60,7 +60,7 @@ func (w answer) adviseOnServerMove(node *model.Node) {
 	if w.hasOnlyPlainAgents() {
 		scheme = "http"
 	}
-	w.advise(model.Remedy{
+	w.Advise(model.Remedy{
 		Title: "Point the agent at the server",
 		Text:  "give the agent the new address; run on " + host + ", as root: %s",
 		Command: "echo 'MUSTER_SERVER=" + scheme + "://" + move.likelyAddress().String() +

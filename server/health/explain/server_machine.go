@@ -24,13 +24,13 @@ func (e Explainer) judgeServers(c *model.Condition) (found []*Finding) {
 			continue
 		}
 		f := e.judgeCondition(c)
-		f.Key = keyOf(f.Key, s.Name)
+		f.Key = KeyOf(f.Key, s.Name)
 		f.Name = s.Name
 		f.Summary = "server " + s.Name + ": " + s.Problems[0]
 		f.Covered = len(found) > 0
 		if s.Status == model.ServerUnreachable {
-			f.Key = keyOf(f.Key, string(s.Status))
-			f.trace = func(t tracer, f *Finding) { t.traceLostServer(f, s, c.Since) }
+			f.Key = KeyOf(f.Key, string(s.Status))
+			f.trace = func(t Tracer, f *Finding) { t.traceLostServer(f, s, c.Since) }
 		}
 		found = append(found, f)
 	}
@@ -42,7 +42,7 @@ func (e Explainer) judgeServers(c *model.Condition) (found []*Finding) {
 
 // traceLostServer blames a node that has died with its server. A silent server is noticed before a silent node, so a
 // new risk waits for the node's next heartbeat.
-func (t tracer) traceLostServer(f *Finding, s *model.Server, since time.Time) {
+func (t Tracer) traceLostServer(f *Finding, s *model.Server, since time.Time) {
 	n := t.nodeOfServer(s)
 	if n == nil {
 		return
@@ -51,13 +51,13 @@ func (t tracer) traceLostServer(f *Finding, s *model.Server, since time.Time) {
 	if s.LastContact != nil && !seen.IsZero() && s.LastContact.Sub(seen) > sameOutage {
 		return
 	}
-	t.setCause(f, t.deadNode(n.UID))
+	t.BlameNode(f, n.UID)
 	f.Expected = f.Cause == "" && t.Now.Sub(since).Abs() < sameOutage && seen.Before(since.Add(shutdownTakes))
 }
 
 // nodeOfServer returns the only node with the address of a server, or else the only one with its name as host name,
 // or nil.
-func (t tracer) nodeOfServer(s *model.Server) *model.Node {
+func (t Tracer) nodeOfServer(s *model.Server) *model.Node {
 	host, _, _ := net.SplitHostPort(s.Address)
 	current := state.Where(t.View.Nodes(), func(n *model.Node) bool { return n.Live() || t.deadNode(n.UID) != "" })
 	for _, matches := range []func(*model.Node) bool{

@@ -12,8 +12,8 @@ import (
 )
 
 // adviseOnCause says what to do about a failure or a warning of a check that the server runs.
-func (w answer) adviseOnCause(s *model.Service, c model.Check, cause model.CheckCause) {
-	advise := func(title, text string) { w.advise(model.Remedy{Title: title, Text: text}) }
+func (w Answer) adviseOnCause(s *model.Service, c model.Check, cause model.CheckCause) {
+	advise := func(title, text string) { w.Advise(model.Remedy{Title: title, Text: text}) }
 	switch cause {
 	case model.CauseName:
 		advise("Check the name", "check the DNS records of the host name, and the resolver of the server")
@@ -41,7 +41,7 @@ func (w answer) adviseOnCause(s *model.Service, c model.Check, cause model.Check
 }
 
 // hasMissedReport reports whether the TTL check of an external service has expired, rather than got a bad report.
-func (w answer) hasMissedReport(s *model.Service, c model.Check, result model.CheckResult) bool {
+func (w Answer) hasMissedReport(s *model.Service, c model.Check, result model.CheckResult) bool {
 	if s.External == nil || c.Kind != model.TTLCheck || result.Status != model.CheckCritical {
 		return false
 	}
@@ -71,12 +71,12 @@ func (e Explainer) checkWarnings(s *model.Service) (found []*Finding) {
 			continue
 		}
 		f := e.serviceFinding(s, nil, model.SeverityWarning)
-		f.Key, f.Code, f.trace = keyOf(f.Key, problemcode.CheckWarning, stored.Name), problemcode.CheckWarning, nil
-		f.Summary = fmt.Sprintf("service %s at %s: %s", label(s.ID, s.Name), s.Address(), stored.Warning)
+		f.Key, f.Code, f.trace = KeyOf(f.Key, problemcode.CheckWarning, stored.Name), problemcode.CheckWarning, nil
+		f.Summary = fmt.Sprintf("service %s at %s: %s", Label(s.ID, s.Name), s.Address(), stored.Warning)
 		f.Explain = func() *model.Why {
-			w := e.begin(model.KindService, string(s.ID), s.Name, is(f.Code, model.SeverityWarning))
+			w := e.Begin(model.KindService, string(s.ID), s.Name, is(f.Code, model.SeverityWarning))
 			w.Summary = f.Summary
-			w.because("its check %s has found that; a warning changes neither its health nor its entries", stored.Name)
+			w.AddReason("its check %s has found that; a warning changes neither its health nor its entries", stored.Name)
 			w.adviseOnCause(s, model.Check{}, stored.WarningCause)
 			return w.Why
 		}
@@ -86,13 +86,13 @@ func (e Explainer) checkWarnings(s *model.Service) (found []*Finding) {
 }
 
 // explainPassedChecks adds what the status of an external service's checks does not say.
-func (w answer) explainPassedChecks(s *model.Service) {
+func (w Answer) explainPassedChecks(s *model.Service) {
 	for _, result := range w.Facts.CheckResults(s) {
 		if result.Cause == model.CauseUncheckedRedirect {
-			w.because("its check %s got %s", result.Name, result.Output)
+			w.AddReason("its check %s got %s", result.Name, result.Output)
 		}
 		if result.Warning != "" {
-			w.because("its check %s has a warning: %s", result.Name, result.Warning)
+			w.AddReason("its check %s has a warning: %s", result.Name, result.Warning)
 		}
 		if hasOwnWarning(result) {
 			w.adviseOnCause(s, model.Check{}, result.WarningCause)

@@ -35,16 +35,16 @@ func externalFinding(s *model.Service, severity model.Severity) *Finding {
 		Project:  model.DefaultProject,
 		Node:     s.External.NodeUID,
 		Severity: severity,
-		trace: func(t tracer, f *Finding) {
+		trace: func(t Tracer, f *Finding) {
 			if state.IsInDoubt(s) {
-				t.setCause(f, ConditionSubject(problemcode.ServerCutOff))
+				t.SetCause(f, ConditionSubject(problemcode.ServerCutOff))
 				f.Covered = f.Cause != ""
 			}
 		},
 	}
 }
 
-func (w answer) explainExternal(s *model.Service) {
+func (w Answer) explainExternal(s *model.Service) {
 	status := string(s.Health)
 	if s.Gone() {
 		status = string(s.Status)
@@ -54,16 +54,16 @@ func (w answer) explainExternal(s *model.Service) {
 	w.Summary = fmt.Sprintf("service %s (%s) is %s at %s%s",
 		s.ID, s.Name, status, naming.Endpoint(s.Address(), s.Port), remark(w.Verdict))
 	if s.Gone() {
-		w.because("%s", s.StatusReason)
+		w.AddReason("%s", s.StatusReason)
 		return
 	}
 	w.runs(s)
 	w.explainPassedChecks(s)
 	if state.IsInDoubt(s) {
-		w.because("most checked addresses do not answer, so the server may be cut off")
+		w.AddReason("most checked addresses do not answer, so the server may be cut off")
 	}
 	if feedname.MayStillServe(s) && w.View.HasEntries(s.ID) {
-		w.because("its entries stay as STALE while no other service of its name works")
+		w.AddReason("its entries stay as STALE while no other service of its name works")
 	}
 }
 
@@ -80,7 +80,7 @@ func (s *surveyor) external(service *model.Service) {
 	if n := s.View.NodeByUID(service.External.NodeUID); n != nil && n.Live() {
 		summary.NodeID, summary.NodeUID = n.ID, n.UID
 	}
-	summary.Reason = s.rateService(service, summary.Verdict).Reason
+	summary.Reason = s.RateService(service, summary.Verdict).Reason
 	s.Summaries = append(s.Summaries, summary)
 }
 
@@ -99,7 +99,7 @@ func (e Explainer) WorstService(named []*model.Service) *model.Why {
 		if slices.ContainsFunc(named, func(service *model.Service) bool { return service.External == nil }) {
 			selection = "by its id"
 		}
-		answer{e, why}.because("%d services are named %s, with problems in %d: select one %s",
+		Draft{why}.AddReason("%d services are named %s, with problems in %d: select one %s",
 			len(named), named[0].Name, group.Counts.Critical+group.Counts.Warning, selection)
 	}
 	return why

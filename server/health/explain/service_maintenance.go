@@ -16,13 +16,13 @@ func (e Explainer) maintenanceNotices(s *model.Service, i *model.Instance) []*Fi
 		return nil
 	}
 	f := e.serviceFinding(s, i, model.SeverityWarning)
-	f.Key, f.Code = keyOf(f.Key, problemcode.ServiceInMaintenance), problemcode.ServiceInMaintenance
+	f.Key, f.Code = KeyOf(f.Key, problemcode.ServiceInMaintenance), problemcode.ServiceInMaintenance
 	f.Notice, f.trace = true, nil
 	f.Explain = func() *model.Why {
-		w := e.begin(model.KindService, string(s.ID), s.Name, state.ServiceRecordVerdict(s))
-		w.Summary = fmt.Sprintf("service %s is out of the discovery feed, and raises no alert", label(s.ID, s.Name))
+		w := e.Begin(model.KindService, string(s.ID), s.Name, state.ServiceRecordVerdict(s))
+		w.Summary = fmt.Sprintf("service %s is out of the discovery feed, and raises no alert", Label(s.ID, s.Name))
 		if name := e.nameKeptEmpty(s); name != "" {
-			w.Summary = fmt.Sprintf("nothing serves %s, because service %s is in maintenance", name, label(s.ID, s.Name))
+			w.Summary = fmt.Sprintf("nothing serves %s, because service %s is in maintenance", name, Label(s.ID, s.Name))
 		}
 		w.explainMaintenance(s)
 		w.explainManualEntries(s)
@@ -43,14 +43,14 @@ func (e Explainer) nameKeptEmpty(s *model.Service) state.EntryName {
 	return unserved[0]
 }
 
-func (w answer) explainMaintenance(s *model.Service) {
+func (w Answer) explainMaintenance(s *model.Service) {
 	if !state.IsInMaintenance(s) {
 		return
 	}
 	w.Well = true
 	for _, m := range state.MaintenancesOf(w.View, s) {
-		w.because("it is %s (%s)", phrase.Maintenance(m), phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar))
-		w.advise(endOfMaintenance(m, s))
+		w.AddReason("it is %s (%s)", phrase.Maintenance(m), phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar))
+		w.Advise(endOfMaintenance(m, s))
 	}
 }
 

@@ -65,9 +65,9 @@ func leftServiceAt(service *model.Service) (left, turned time.Time) {
 // can add to the downtime.
 const longestDelay = 6 * time.Minute
 
-// findDowntime returns a fault that keeps most visitors from an app, or nil.
-func (e Explainer) findDowntime(app *model.App) *state.Symptom {
-	for _, symptom := range e.Facts.SymptomsOf(app.ID) {
+// findDowntime returns a fault that keeps most visitors from an owner, or nil.
+func (e Explainer) findDowntime(owner model.OwnerID) *state.Symptom {
+	for _, symptom := range e.Facts.SymptomsOf(owner) {
 		if !symptom.IsDowntime {
 			continue
 		}

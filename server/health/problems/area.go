@@ -138,11 +138,11 @@ func (r *Area) judge(ctx context.Context, poll bool) {
 		}
 	}
 	if work.All {
-		for u := range explain.Units(e.View) {
+		for u := range e.Units() {
 			due[u] = true
 		}
 	}
-	explain.AddAffected(e.View, work.Changes, due, r.pass.Groups)
+	e.AddAffected(work.Changes, due, r.pass.Groups)
 	r.pass.All = r.pass.All || work.All
 	r.pass.Polled = r.pass.Polled || poll
 	if r.judgeUnits(e, due) || poll {

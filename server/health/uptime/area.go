@@ -179,16 +179,16 @@ func (r *Area) markLastPass(ctx context.Context) {
 // its apps, since their creation: an earlier app with the name, and other services with the name of one that it sees,
 // may be foreign.
 func (r *Area) Report(ctx context.Context, v state.View, key model.GroupKey, days int) (*model.Uptime, error) {
-	if key.Kind == model.KindApp && explain.IsOneShot(explain.AppOfGroup(v, key)) {
+	owner := explain.OwnerOfGroup(v, key)
+	if owner != nil && owner.IsOneShot {
 		return nil, nil
 	}
 	var hiddenUntil second
 	if !v.Scope.All() {
-		app := explain.AppOfGroup(v, key)
-		if app == nil || key.Kind != model.KindApp {
+		if owner == nil {
 			return nil, nil
 		}
-		hiddenUntil = second(app.CreatedAt.Unix())
+		hiddenUntil = second(owner.CreatedAt.Unix())
 	}
 	var report *model.Uptime
 	err := r.withLedger(ctx, func(l *ledger) { report = l.report(key, days, hiddenUntil) })

@@ -27,7 +27,7 @@ func (r *Area) recordPass(ledger *ledger) {
 	}
 	judge := r.explainer()
 	if pass.Polled { // a domain fails and recovers without a commit
-		judge.AddAppsWithOutages(pass.Groups)
+		judge.AddOwnersWithOutages(pass.Groups)
 		maps.Copy(pass.Groups, r.downApps)
 	}
 	if pass.All {

@@ -11,7 +11,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/health/explain"
 )
 
 const (
@@ -139,7 +138,7 @@ func (s *survey) describeHost(stored *model.Host) *model.Host {
 		h.StatusReason = strings.TrimPrefix(h.StatusReason+"; "+deferred, "; ")
 	}
 	h.State, h.StateReason = s.judgeRequests(h)
-	h.Severity = explain.DomainSeverity(s.stock.view, h)
+	h.Severity = severityOfDomain(s.stock.view, h)
 	h.FrontPageNote = frontPageNote(s.stock.view, h)
 	return h
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/health/externaluse"
+	"github.com/muster-cloud/muster/server/platform/health/externaluse"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 

@@ -87,7 +87,7 @@ func RemoveService(v View, service *model.Service) Sentences {
 // InstanceName returns the name of an instance. That of a replica begins with its project, because each project may have
 // a db-1.
 func InstanceName(instance *model.Instance) string {
-	project, _ := path.Split(instance.AppPath)
+	project, _ := path.Split(instance.OwnerPath())
 	return project + cmp.Or(instance.Name, string(instance.ID))
 }
 

@@ -246,7 +246,7 @@ func (w Answer) ended(i *model.Instance) {
 	if i.RestartAt != nil {
 		w.AddReason("it starts again at %s", i.RestartAt.Format(time.RFC3339))
 	}
-	if i.ReasonCode() == model.BecauseKilledAfterGrace && i.AppPath == "" {
+	if i.ReasonCode() == model.BecauseKilledAfterGrace && i.OwnerPath() == "" {
 		w.adviseLongerGrace(i)
 	}
 	start := model.Remedy{

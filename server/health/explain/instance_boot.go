@@ -20,7 +20,7 @@ func (w Answer) explainBoot(i *model.Instance) {
 		Text:    "see what it waits for: %s",
 		Command: "muster exec " + string(i.ID) + " -- systemctl list-jobs",
 	})
-	if w.Severity.IsProblem() && i.AppPath == "" {
+	if w.Severity.IsProblem() && i.OwnerPath() == "" {
 		w.adviseRescue(i)
 	}
 }
@@ -28,7 +28,7 @@ func (w Answer) explainBoot(i *model.Instance) {
 // mayHaveABrokenDisk reports whether an instance that is no replica fails after its first generation.
 func mayHaveABrokenDisk(i *model.Instance) bool {
 	fails := state.InstanceSeverity(i).IsProblem() && !i.ReasonCode().LacksMemory()
-	return fails && i.Generation > 1 && i.AppPath == ""
+	return fails && i.Generation > 1 && i.OwnerPath() == ""
 }
 
 func (w Answer) adviseRescue(i *model.Instance) {

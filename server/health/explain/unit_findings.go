@@ -29,7 +29,7 @@ func (e Explainer) judgeNode(n *model.Node) (found []*Finding) {
 	return found
 }
 
-// isProblemOfService reports whether a condition only repeats the problem of a service or its app, or concerns a
+// isProblemOfService reports whether a condition only repeats the problem of a service or its owner, or concerns a
 // service in maintenance.
 func (e Explainer) isProblemOfService(c model.NodeCondition) bool {
 	s := e.View.Service(model.ServiceID(c.Object))
@@ -107,7 +107,7 @@ func (e Explainer) hasWholeIngress() bool {
 	return false
 }
 
-// judgeInstance leaves replicas to their apps, and what is only unreachable to its node.
+// judgeInstance leaves replicas to their owners, and what is only unreachable to its node.
 func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled bool) {
 	if i == nil || i.Status == model.Terminated {
 		return nil, false
@@ -148,7 +148,7 @@ func (e Explainer) instanceFinding(i *model.Instance, severity model.Severity) *
 		Kind:      model.KindInstance,
 		SubjectID: string(i.ID),
 		Name:      i.Name,
-		Project:   ProjectOfPath(i.AppPath),
+		Project:   ProjectOfPath(i.OwnerPath()),
 		Node:      cmp.Or(i.NodeUID, i.PinnedNode),
 		Instance:  i.ID,
 		Severity:  severity,

@@ -34,9 +34,9 @@ type Area struct {
 	ledger *ledger // nil until it is loaded
 
 	// Only Run uses these.
-	downApps map[model.GroupKey]bool
-	markedAt second
-	passedAt time.Time // by the monotonic clock, in whole seconds since the first pass
+	downOwners map[model.GroupKey]bool
+	markedAt   second
+	passedAt   time.Time // by the monotonic clock, in whole seconds since the first pass
 }
 
 // Pass is the result of a pass of package problems.
@@ -54,10 +54,10 @@ func NewPass() Pass { return Pass{Groups: map[model.GroupKey]bool{}} }
 // New returns the area. It starts nothing. explainer returns one for the whole, newest state.
 func New(c *base.Core, explainer func() explain.Explainer) *Area {
 	return &Area{
-		core:      c,
-		explainer: explainer,
-		wake:      make(chan struct{}, 1),
-		downApps:  map[model.GroupKey]bool{},
+		core:       c,
+		explainer:  explainer,
+		wake:       make(chan struct{}, 1),
+		downOwners: map[model.GroupKey]bool{},
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 
 // recordPass judges the groups that may have changed, and records those that have.
 //
-// An app that was down stays down while Pass.AwaitsIngresses is set. A new leader has no reports of the ingresses yet,
-// and would otherwise end an outage that only they can see.
+// An owner that was down stays down while Pass.AwaitsIngresses is set. A new leader has no reports of the ingresses
+// yet, and would otherwise end an outage that only they can see.
 func (r *Area) recordPass(ledger *ledger) {
 	pass := r.takePending()
 	if pass.Groups == nil {
@@ -28,7 +28,7 @@ func (r *Area) recordPass(ledger *ledger) {
 	judge := r.explainer()
 	if pass.Polled { // a domain fails and recovers without a commit
 		judge.AddOwnersWithOutages(pass.Groups)
-		maps.Copy(pass.Groups, r.downApps)
+		maps.Copy(pass.Groups, r.downOwners)
 	}
 	if pass.All {
 		for key := range ledger.groups {
@@ -37,14 +37,14 @@ func (r *Area) recordPass(ledger *ledger) {
 	}
 	seesNothing := feedname.SeesNothing(judge.View, judge.Now)
 	for key := range pass.Groups {
-		isDownApp := func() bool { return key.Kind == model.KindApp && ledger.statusOf(key) == down }
-		if !pass.AwaitsIngresses || !isDownApp() {
+		isDownOwner := func() bool { return key.Kind != model.KindService && ledger.statusOf(key) == down }
+		if !pass.AwaitsIngresses || !isDownOwner() {
 			recordGroup(ledger, judge, judge.QuickGroup(key), seesNothing)
 		}
-		if isDownApp() {
-			r.downApps[key] = true
+		if isDownOwner() {
+			r.downOwners[key] = true
 		} else {
-			delete(r.downApps, key)
+			delete(r.downOwners, key)
 		}
 	}
 	if len(ledger.unsaved) > 0 {
@@ -55,7 +55,7 @@ func (r *Area) recordPass(ledger *ledger) {
 // recordGroup turns the judgement of a group into its status in the ledger. seesNothing means that the server may be
 // cut off; see feedname.SeesNothing.
 //
-// A group that is BUSY or WARNING without a working member keeps its previous status. So an app that is down doesn't
+// A group that is BUSY or WARNING without a working member keeps its previous status. So one that is down doesn't
 // count as up while it tries to start, and a group that was up is not down merely because it is restarting.
 func recordGroup(ledger *ledger, judge explain.Explainer, group *explain.Group, seesNothing bool) {
 	key := group.GroupKey

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/heartbeats"
 	"github.com/muster-cloud/muster/server/core/inspect"
@@ -65,9 +64,6 @@ func New(core *inspect.Area, uses Areas) *Area {
 	core.SetJudge(area.judge)
 	return area
 }
-
-// Run runs the area of the core, and sends alerts, until ctx ends.
-func (r *Area) Run(ctx context.Context) error { return base.RunAll(ctx, r.Area.Run, r.SendAlerts) }
 
 // SendAlerts sends alerts for the problems of the cluster until ctx ends.
 func (r *Area) SendAlerts(ctx context.Context) error {

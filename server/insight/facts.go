@@ -12,7 +12,6 @@ import (
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/apps/jobs"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
-	"github.com/muster-cloud/muster/server/platform/apps/traffic"
 	"github.com/muster-cloud/muster/server/platform/updates/following"
 	"github.com/muster-cloud/muster/server/platform/updates/undo"
 	"github.com/muster-cloud/muster/server/platform/updates/verdicts"
@@ -42,7 +41,6 @@ func (f facts) Symptoms(v View, ofCore []state.Symptom) []state.Symptom {
 		verdicts.Symptoms(v),
 		f.volumes.KeptSymptoms(v),
 		versions.InPlaceNotices(v),
-		traffic.ForwardingSymptoms(v),
 		apps.UnconfinedNotices(v),
 		jobs.UnconfinedNotices(v, f.Opts.DefaultRegistry),
 	)

@@ -3,25 +3,20 @@ package registry
 import (
 	"context"
 
-	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core"
 )
 
 // Seen reads the part of the state that a caller's key permits.
 type Seen struct {
+	core.Seen
 	r     *Registry
 	scope state.Scope
 }
 
 // Seen returns the state that the context's principal may read.
-func (r *Registry) Seen(ctx context.Context) Seen { return Seen{r, state.ScopeOf(ctx)} }
-
-// ClusterHealth does the same as Seen.ClusterHealth for the whole cluster.
-func (r *Registry) ClusterHealth() *model.ClusterHealth {
-	return r.Insight.ClusterHealth(state.Everything)
+func (r *Registry) Seen(ctx context.Context) Seen {
+	return Seen{r.ControlPlane.Seen(ctx), r, state.ScopeOf(ctx)}
 }
 
-// Service returns the service, or nil when there is none.
-func (r *Registry) Service(id model.ServiceID) *model.Service {
-	return r.View().Service(id)
-}
+func (s Seen) view() View { return s.r.ViewOf(s.scope) }

@@ -85,7 +85,7 @@ func (c *cluster) judgeLastCommit() {
 		return
 	}
 	for _, f := range commit.server.Judge(base.Comparison{Before: commit.before, After: after, Changes: commit.batch.Changes}) {
-		project := base.ValueOrZero(appstate.App(after, f.App)).Project
+		project := base.ValueOrZero(appstate.App(after, f.Owner)).Project
 		accepts := func(a *acceptance) bool {
 			isForProject := a.project == "" || strings.EqualFold(a.project, project)
 			return isForProject && f.IsAcknowledged([]string{a.risk})

@@ -13,9 +13,9 @@ import (
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core"
 	"github.com/muster-cloud/muster/server/core/access"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -292,7 +292,7 @@ func TestAudit_IsKeptByAge(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.ForDays(registry.Options{KeepAudit: 24 * time.Hour})})
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.ForDays(core.Options{KeepAudit: 24 * time.Hour})})
 		w.AuditRefused(model.Principal{Action: "old"}, model.Errorf(model.Forbidden, "no"))
 		time.Sleep(12 * time.Hour)
 		w.AuditRefused(model.Principal{Action: "new"}, model.Errorf(model.Forbidden, "no"))

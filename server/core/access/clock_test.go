@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // Deletions follow a clock that has jumped ahead only after an hour, also if it was ahead when the server started.
@@ -28,7 +28,7 @@ func TestRetention_DistrustsAClockThatJumpsAhead(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var ahead atomic.Int64
 			clock := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-			setup := fixture.Setup{Dir: dir, Opts: fixture.ForDays(registry.Options{Now: clock})}
+			setup := fixture.Setup{Dir: dir, Opts: fixture.ForDays(core.Options{Now: clock})}
 			server := fixture.Open(t, setup)
 			server.AuditRefused(model.Principal{Action: "old"}, model.Errorf(model.Forbidden, "no"))
 			input := model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer, ExpiresAt: new(clock().AddDate(0, 1, 0))}

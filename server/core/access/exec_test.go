@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // overdue is a context whose deadline passes when it is closed.
@@ -32,7 +32,7 @@ func (o overdue) Err() error {
 // UNAVAILABLE with the advice to run `muster why`.
 func TestExec_AnAgentThatHangs(t *testing.T) {
 	t.Parallel()
-	w, n, i, _ := fixture.OpenWithLogs(t, registry.Options{})
+	w, n, i, _ := fixture.OpenWithLogs(t, core.Options{})
 	there, leave := context.WithCancel(fixture.Ctx)
 	gone := make(chan struct{})
 	hangs := make(chan overdue, 1)
@@ -65,7 +65,7 @@ func TestExec_AnAgentThatHangs(t *testing.T) {
 func TestExec_WhereNothingRuns(t *testing.T) {
 	t.Parallel()
 	for _, status := range []model.InstanceStatus{model.Stopped, model.Failed} {
-		w, n, i, _ := fixture.OpenWithLogs(t, registry.Options{})
+		w, n, i, _ := fixture.OpenWithLogs(t, core.Options{})
 		w.Report(t, n, secondReport, map[model.InstanceID]model.InstanceStatus{i.ID: status})
 		_, err := w.AgentCalls.Exec(fixture.Ctx, i.ID, model.ExecRequest{Session: "s", Command: []string{"x"}})
 		fixture.WantCode(t, err, model.Conflict)

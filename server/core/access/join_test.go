@@ -15,8 +15,8 @@ import (
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -389,7 +389,7 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: registry.Options{Tombstone: time.Hour}})
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: core.Options{Tombstone: time.Hour}})
 		_, text := w.JoinTokenWith(t, model.CreateJoinTokenInput{Uses: new(2), TTL: new(24 * time.Hour)})
 		old := w.MustJoin(t, text, fixture.NewMachine(t), "n1")
 		if _, err := w.RegisterJoined(t, old, nodeInput("n1")); err != nil {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -336,7 +336,7 @@ func TestKey_AHeartbeatIsAUse(t *testing.T) {
 // nothing while the key is unused.
 func TestKey_LastUsedToTheHour(t *testing.T) {
 	t.Parallel()
-	fixture.InVirtualTimeWith(t, fixture.ForDays(registry.Options{}), func(t *testing.T, w *fixture.Server, l *fixture.CountingStore) {
+	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, l *fixture.CountingStore) {
 		k, text := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 		if w.LastUsed(k) != nil {
 			t.Error("it was used before it was made")
@@ -453,7 +453,7 @@ func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.ForDays(registry.Options{KeepAudit: 24 * time.Hour})})
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.ForDays(core.Options{KeepAudit: 24 * time.Hour})})
 		good, _ := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "good", Role: model.Viewer})
 		revoked, _ := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "revoked", Role: model.Viewer})
 		expired, text := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "expired", Role: model.Viewer, ExpiresAt: new(time.Now().Add(time.Hour))})

@@ -6,15 +6,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // For a queued instance, PendingBecause gives each node's reason to refuse it, such as too little memory, a cordon or a
 // port that is taken. A placed instance has no reasons.
 func TestPendingBecause(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{Opts: registry.Options{PublishFrom: 30000, PublishTo: 30001}})
+	w := fixture.Open(t, fixture.Setup{Opts: core.Options{PublishFrom: 30000, PublishTo: 30001}})
 	const cpus, littleMemoryMB, muchMemoryMB = 8, 1024, 8192
 	w.Join(t, "a", cpus, littleMemoryMB)
 	w.Join(t, "b", cpus, muchMemoryMB)

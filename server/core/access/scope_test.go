@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // scopedCluster is a server of nodes inside of a scope (a1, a2) and outside of it (b1), with an
@@ -348,7 +348,7 @@ func TestScope_ChangesOfWhatIsOutside(t *testing.T) {
 			return err
 		},
 		"remove a volume": func(ctx context.Context, n string, _ model.InstanceID) error {
-			_, _, err := w.Registry.Volumes.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "everywhere", NodeID: &n})
+			_, _, err := w.ControlPlane.Volumes.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "everywhere", NodeID: &n})
 			return err
 		},
 		"label an instance": func(ctx context.Context, _ string, i model.InstanceID) error {

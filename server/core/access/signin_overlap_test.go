@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 func TestSession_EndsWithTheOverlapOfARotation(t *testing.T) {
 	t.Parallel()
 	const nodeMemoryMB = 4096
-	fixture.WithShop(t, []int{nodeMemoryMB}, func(t *testing.T, s *fixture.Shop) {
-		k, holder := createKey(t, s.Cluster.Server, "team", model.Operator)
+	fixture.WithCluster(t, []int{nodeMemoryMB}, func(t *testing.T, s *fixture.Cluster) {
+		k, holder := createKey(t, s.Server, "team", model.Operator)
 		session, _ := s.Session(t, holder)
 		_, text, _, err := s.Access.RotateAccessKey(fixture.Ctx, k.ID, 10*time.Second)
 		fixture.NoError(t, err)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core"
 	"github.com/muster-cloud/muster/server/core/access"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // createKey makes an access key and returns it with a context of its holder.
@@ -101,7 +101,7 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 // and expired sessions later leave the list of keys.
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
 	t.Parallel()
-	fixture.InVirtualTimeWith(t, fixture.ForDays(registry.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
+	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		_, holder := createKey(t, w, "carol", model.Viewer)
 		_, other := createKey(t, w, "dave", model.Viewer)
 		const most = 100

@@ -9,7 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/core/discovery"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // entriesPerService is how many entries addForeignEntries gives each of the services s0, s1 and so on.

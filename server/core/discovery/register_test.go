@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An entry that was added by hand stays until it is deregistered, also across a restart of the server. Adding it again

@@ -9,8 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The domain of an instance leads to the instance itself, whatever the checks of its services say.
@@ -67,55 +66,55 @@ func TestWhenSomethingFails_AServiceThatCannotStartIsNotRolledBack(t *testing.T)
 // An error is an answer, so it is no sign that the server is cut off: even the last service of a name leaves the feed.
 func TestWhenSomethingFails_ExternalServicesThatAnswerWithErrorsLeaveTheFeed(t *testing.T) {
 	const works, fails = "HTTP/1.0 200 OK\r\n\r\n", "HTTP/1.0 500 Internal Server Error\r\n\r\n"
-	healthtest.WithExternals(t, func(_ *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// The service db runs on the simulated hosts 1 to 3, each with an HTTP check every 10 s.
 		for host := 1; host <= 3; host++ {
-			site.Outside.Answer(healthtest.HostAt(host), works)
-			site.AddServices(healthtest.WithChecks(healthtest.Database(host), model.Check{Kind: model.HTTPCheck}))
+			site.Outside.Answer(fixture.HostAt(host), works)
+			site.AddServices(fixture.WithChecks(fixture.Database(host), model.Check{Kind: model.HTTPCheck}))
 		}
 		// WantFeed waits for the given time, and then expects the entries of those hosts. Fresh means not STALE.
-		site.WantFeed(15*time.Second, healthtest.Fresh(1, 2, 3))
+		site.WantFeed(15*time.Second, fixture.Fresh(1, 2, 3))
 
-		site.Outside.Answer(healthtest.HostAt(1), fails)
-		site.WantFeed(11*time.Second, healthtest.Fresh(2, 3))
+		site.Outside.Answer(fixture.HostAt(1), fails)
+		site.WantFeed(11*time.Second, fixture.Fresh(2, 3))
 
-		site.Outside.Answer(healthtest.HostAt(2), fails)
-		site.Outside.Answer(healthtest.HostAt(3), fails)
+		site.Outside.Answer(fixture.HostAt(2), fails)
+		site.Outside.Answer(fixture.HostAt(3), fails)
 		site.WantEmptyFeed(11 * time.Second)
 
-		site.Outside.Answer(healthtest.HostAt(1), works)
-		site.WantFeed(11*time.Second, healthtest.Fresh(1))
+		site.Outside.Answer(fixture.HostAt(1), works)
+		site.WantFeed(11*time.Second, fixture.Fresh(1))
 	})
 }
 
 // A crashed program refuses connections, which its next check notices. The service stays registered.
 func TestWhenSomethingFails_ACrashedExternalServiceLeavesTheFeedUntilItListens(t *testing.T) {
-	healthtest.WithExternals(t, func(_ *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.
-		site.AddServices(healthtest.Database(1))
-		site.WantFeed(15*time.Second, healthtest.Fresh(1))
+		site.AddServices(fixture.Database(1))
+		site.WantFeed(15*time.Second, fixture.Fresh(1))
 
-		site.Outside.Set(outside.Refuses, healthtest.HostAt(1))
+		site.Outside.Set(outside.Refuses, fixture.HostAt(1))
 		site.WantEmptyFeed(11 * time.Second)
 
-		site.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-		site.WantFeed(11*time.Second, healthtest.Fresh(1))
+		site.Outside.Set(outside.Accepts, fixture.HostAt(1))
+		site.WantFeed(11*time.Second, fixture.Fresh(1))
 	})
 }
 
 // A lease is an external service that reports its own health, and has RemoveAfter. If its program crashes, it leaves
 // the feed when its TTL expires, and is removed RemoveAfter later.
 func TestWhenSomethingFails_ACrashedLeaseIsRemoved(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(t *testing.T, site *fixture.ExternalSite) {
 		const wantNoError = ""
-		input := healthtest.Lease(1)                                              // on the simulated host 1
+		input := fixture.Lease(1)                                                 // on the simulated host 1
 		input.Checks[0].Interval, input.RemoveAfter = 30*time.Second, time.Minute // the interval is the TTL
 		lease := site.RegisterAs(fixture.Ctx, input, wantNoError)
 		site.RenewAs(fixture.Ctx, lease.ID, wantNoError) // its only report before the crash
 
 		// Each of these waits for the given time first: the entry is there after 29 s, and gone after 32 s.
-		site.WantFeed(29*time.Second, healthtest.Fresh(1))
+		site.WantFeed(29*time.Second, fixture.Fresh(1))
 		site.WantEmptyFeed(3 * time.Second)
 
 		time.Sleep(70 * time.Second)
@@ -125,16 +124,16 @@ func TestWhenSomethingFails_ACrashedLeaseIsRemoved(t *testing.T) {
 
 // The server checks an external service itself, so the node under which the service is listed doesn't matter.
 func TestWhenSomethingFails_AnExternalServiceOutlastsItsNode(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(t *testing.T, site *fixture.ExternalSite) {
 		const cpus, memoryMB = 4, 4096
 		node := site.Join(t, "n1", cpus, memoryMB) // it never sends a heartbeat
-		input := healthtest.Database(1)            // the service db on the simulated host 1, whose TCP check passes
+		input := fixture.Database(1)               // the service db on the simulated host 1, whose TCP check passes
 		input.NodeID = "n1"
 		site.AddServices(input)
 
 		// The entry is there after a minute, and five minutes later, when the server has removed the silent node.
-		site.WantFeed(time.Minute, healthtest.Fresh(1))
-		site.WantFeed(5*time.Minute, healthtest.Fresh(1))
+		site.WantFeed(time.Minute, fixture.Fresh(1))
+		site.WantFeed(5*time.Minute, fixture.Fresh(1))
 		fixture.Equal(t, "the status of the node", model.Pruned, site.View().NodeByUID(node.UID).Status)
 	})
 }
@@ -142,36 +141,36 @@ func TestWhenSomethingFails_AnExternalServiceOutlastsItsNode(t *testing.T) {
 // A machine that reboots answers nothing. Its service leaves the feed after the next check has timed out. If most
 // machines are silent together, the server may be cut off, and keeps their entries as STALE.
 func TestWhenSomethingFails_ASilentExternalServiceLeavesTheFeedUnlessMostAreSilent(t *testing.T) {
-	healthtest.WithExternals(t, func(_ *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.
-		site.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3))
-		site.WantFeed(15*time.Second, healthtest.Fresh(1, 2, 3))
+		site.AddServices(fixture.Database(1), fixture.Database(2), fixture.Database(3))
+		site.WantFeed(15*time.Second, fixture.Fresh(1, 2, 3))
 
-		site.Outside.Set(outside.Silent, healthtest.HostAt(1))
-		site.WantFeed(16*time.Second, healthtest.Fresh(2, 3))
+		site.Outside.Set(outside.Silent, fixture.HostAt(1))
+		site.WantFeed(16*time.Second, fixture.Fresh(2, 3))
 
-		site.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-		site.WantFeed(16*time.Second, healthtest.Fresh(1, 2, 3))
+		site.Outside.Set(outside.Accepts, fixture.HostAt(1))
+		site.WantFeed(16*time.Second, fixture.Fresh(1, 2, 3))
 
-		site.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		site.WantFeed(30*time.Second, healthtest.Stale(1, 2, 3))
+		site.Outside.Set(outside.Silent, fixture.HostAt(1), fixture.HostAt(2), fixture.HostAt(3))
+		site.WantFeed(30*time.Second, fixture.Stale(1, 2, 3))
 	})
 }
 
 // Only the server checks external services. One that fails in its absence keeps its entry until the next check.
 func TestWhenSomethingFails_ExternalServicesKeepTheirHealthWithoutTheServer(t *testing.T) {
-	healthtest.WithExternals(t, func(_ *testing.T, site *healthtest.ExternalSite) {
+	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.
-		site.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3))
-		site.WantFeed(15*time.Second, healthtest.Fresh(1, 2, 3))
+		site.AddServices(fixture.Database(1), fixture.Database(2), fixture.Database(3))
+		site.WantFeed(15*time.Second, fixture.Fresh(1, 2, 3))
 
 		site.Stop()
-		site.Outside.Set(outside.Silent, healthtest.HostAt(1)) // fails while the server is down
+		site.Outside.Set(outside.Silent, fixture.HostAt(1)) // fails while the server is down
 		site.RestartAfter(time.Hour)
 
-		site.WantFeed(time.Second, healthtest.Fresh(1, 2, 3)) // the first check has not timed out yet
-		site.WantFeed(15*time.Second, healthtest.Fresh(2, 3))
+		site.WantFeed(time.Second, fixture.Fresh(1, 2, 3)) // the first check has not timed out yet
+		site.WantFeed(15*time.Second, fixture.Fresh(2, 3))
 	})
 }

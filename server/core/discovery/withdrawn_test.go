@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The feed learns that an entry is retired when its owner takes the service out. A failure retires nothing, but the

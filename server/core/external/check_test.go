@@ -11,8 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The failure of a redirect's target, such as a load balancer, must not withdraw the services behind it. So the check
@@ -126,7 +125,7 @@ func TestExternal_AWarningWithdrawsNothing(t *testing.T) {
 		wantProblems(t, server, problemcode.CheckWarning)
 		fixture.Equal(t, "cause of the warning", model.CauseHandshake, firstCheckResult(server, db.ID).WarningCause)
 		wantDBEntriesAt(t, server, hostA)
-		fixture.Equal(t, "outages", 0, len(healthtest.UptimeOf(t, server, "db").Outages))
+		fixture.Equal(t, "outages", 0, len(fixture.UptimeOf(t, server, "db").Outages))
 	})
 }
 
@@ -181,7 +180,7 @@ func TestExternal_AServerThatMayNotPingBlamesNoService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var isPingDenied atomic.Bool
-		server := fixture.Open(t, fixture.Setup{Opened: healthtest.Pinging(&outside.Hosts{}, &isPingDenied)})
+		server := fixture.Open(t, fixture.Setup{Opened: fixture.Pinging(&outside.Hosts{}, &isPingDenied)})
 		ping := model.Check{Kind: model.PingCheck}
 		dbA := register(t, server, dbWithCheck(hostA, ping))
 		register(t, server, dbWithCheck(hostB, ping))
@@ -198,7 +197,7 @@ func TestExternal_AServerThatMayNotPingBlamesNoService(t *testing.T) {
 
 		wantDBEntriesAt(t, server, hostA, hostB)
 		wantProblems(t, server, problemcode.ServerCannotPing)
-		if up := healthtest.UptimeOf(t, server, "db").Up; up > checkedFor+2*checkInterval {
+		if up := fixture.UptimeOf(t, server, "db").Up; up > checkedFor+2*checkInterval {
 			t.Errorf("uptime = %s, although db was checked only for %s", up, checkedFor)
 		}
 	})
@@ -289,7 +288,7 @@ func TestExternal_ADrillChecksNothing(t *testing.T) {
 // markAsDrill stores the mark that the restore for a drill leaves in the database.
 func markAsDrill(t *testing.T, server *fixture.Server) {
 	t.Helper()
-	fixture.Commit(t, server.Registry, func(_ state.View, w *state.Writes) error {
+	fixture.Commit(t, server.ControlPlane, func(_ state.View, w *state.Writes) error {
 		return state.Kind[drill.Mark](model.KindSetting).Put(w, drill.Key, &drill.Mark{}, nil, "")
 	})
 }

@@ -7,8 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // By default an external service gets an entry in the feed. If it has none, the server says why.
@@ -192,32 +191,5 @@ func TestExternal_OnlyAnHTTPCheckOfItsOwnPortChangesTheProtocolOfItsEntry(t *tes
 
 			fixture.Equal(t, "protocol", step.wantProtocol, server.Service(db.ID).RegisterWhenStable[0].Protocol)
 		}
-	})
-}
-
-// An app owns its name in the feed. An external service that had the name first loses its entry, and `muster why` warns
-// of that. One that is registered later never gets an entry, so it has lost nothing.
-func TestExternal_YieldsItsNameToAnApp(t *testing.T) {
-	t.Parallel()
-	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, _ *outside.Hosts) {
-		const replicas = 1
-		early, late := tcpCheckedDB(hostA), tcpCheckedDB(hostB)
-		early.Name, late.Name = "web", "web"
-		register(t, cluster.Server, early)
-		cluster.RunFor(5 * time.Second)
-		fixture.Equal(t, "entries before the app", 1, len(fixture.Entries(t, cluster.Server, "web")))
-
-		cluster.Runs(fixture.WebApp(replicas)) // deploys the app web
-		replica := cluster.First()
-		register(t, cluster.Server, late)
-		cluster.RunFor(checkInterval)
-
-		entry := fixture.WantEntries(t, cluster.Server, "web", 1)[0]
-		fixture.Equal(t, "owners of the entry", []string{string(replica.ID)}, entry.Owners)
-		// Explain returns the text of `muster why`. The bare name now means the app.
-		wantContains(t, cluster.Explain("web"), "app web")
-		wantContains(t, cluster.Explain("web@"+early.Address), "WARNING")
-		wantContains(t, cluster.Explain("web@"+early.Address), "an app publishes main/web")
-		wantContains(t, cluster.Explain("web@"+late.Address), "OK service")
 	})
 }

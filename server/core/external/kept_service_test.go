@@ -8,7 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // openWithCheckedInstance starts a server with one node, whose agent has all features, and one running instance on it.
@@ -402,7 +402,7 @@ func TestKept_TakesOverFromAnAgentWithoutChangingTheFeed(t *testing.T) {
 				input.Checks[0].Name = "c"
 				db := register(t, node.Server, input)
 				restartAfterDowntime(t, node.Server, fixture.Setup{Dir: setup.Dir}, 0) // this server runs no checks
-				fixture.Commit(t, node.Registry, func(v state.View, w *state.Writes) error {
+				fixture.Commit(t, node.ControlPlane, func(v state.View, w *state.Writes) error {
 					reported := v.Service(db.ID).Clone()
 					reported.Status, reported.Health, reported.StartedAt = model.ServiceRunning, test.health, &db.CreatedAt
 					reported.CheckResults = []model.CheckResult{{Name: "c", Status: test.stored, Since: &db.CreatedAt}}

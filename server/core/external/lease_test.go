@@ -5,17 +5,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // reportCheckFromNode reports a running service in the node's instance, whose check c has a status.
 func reportCheckFromNode(t *testing.T, node *fixture.Host, service *model.Service, status model.CheckStatus) {
 	t.Helper()
 	const secondsToWait = 0
-	healthtest.ReportRun(t, node, service, model.CheckResult{Status: status}, secondsToWait)
+	fixture.ReportRun(t, node, service, model.CheckResult{Status: status}, secondsToWait)
 }
 
 // sleepWithHeartbeats lets whole seconds of virtual time pass, in which the node stays healthy.
@@ -32,28 +30,6 @@ func openWithOneInstance(t *testing.T) (*fixture.Server, *fixture.Host, *model.I
 	t.Helper()
 	node := fixture.NewHost(t, fixture.Setup{})
 	return node.Server, node, node.TheInstance
-}
-
-// A lease is a service with RemoveAfter. When an unpublished lease is removed, its alert is resolved with a message
-// that says so, and it takes no further report.
-func TestLease_EndsItsAlertAsRemoved(t *testing.T) {
-	t.Parallel()
-	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, _ *outside.Hosts) {
-		const removeAfter = 3 * time.Minute
-		input := leasedDB(hostA)
-		input.RemoveAfter = removeAfter
-		input.Port = 0 // a service without a port is not published
-		subject := "service/" + string(register(t, cluster.Server, input).ID)
-		cluster.RunFor(5 * time.Second)
-
-		// Nobody reports, so the TTL expires, and later the lease is removed. WantAlerts waits for the given time.
-		cluster.WantAlerts(removeAfter, "problem "+subject)
-		resolved := cluster.WantAlerts(removeAfter, "resolved "+subject)
-
-		wantContains(t, resolved[0].Summary, "removed")
-		_, err := cluster.ReportCheck(fixture.Ctx, aliveReport("db"))
-		fixture.WantCode(t, err, model.NotFound)
-	})
 }
 
 // A lease is a service with a TTL check and RemoveAfter. It is removed only after it has failed for its whole

@@ -8,7 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A long TTL watches something like a nightly job. The server stores the time of its last report, so that a restart
@@ -180,7 +180,7 @@ func TestLongTTL_CountsFromTheUpgradeOnce(t *testing.T) {
 
 		// Store the result as 0.8.0 did, in a server that runs no checks and so leaves it alone.
 		restartAfterDowntime(t, server, fixture.Setup{Dir: setup.Dir}, 0)
-		fixture.Commit(t, server.Registry, func(v state.View, w *state.Writes) error {
+		fixture.Commit(t, server.ControlPlane, func(v state.View, w *state.Writes) error {
 			old := v.Service(job.ID).Clone()
 			old.CheckResults = []model.CheckResult{{Name: "alive", Status: model.CheckOK, Since: &old.CreatedAt}}
 			w.Service(old, "as 0.8.0 stores it")

@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/core/services"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func idsOf(maintenances []*model.Maintenance) (ids []model.MaintenanceID) {

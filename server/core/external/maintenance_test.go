@@ -10,8 +10,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A service in maintenance leaves the feed, is IDLE in every view, and raises no problem, although its checks go on. A
@@ -134,41 +133,6 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 
 		time.Sleep(time.Minute) // the views must also agree once the node has fallen silent
 		wantAllViewsAgree(t, watcher)
-	})
-}
-
-// The maintenance of a node covers the external services that name that node. It skips the replicas of apps, for which
-// there is `node drain`. Its end does not end a maintenance that was set for the service itself.
-func TestMaintenance_OfANodeCoversItsExternalServicesAndNoReplicas(t *testing.T) {
-	t.Parallel()
-	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, _ *outside.Hosts) {
-		const replicas = 1
-		server := cluster.Server
-		cluster.Runs(fixture.WebApp(replicas)) // deploys the app web
-		replica := cluster.First()
-		nodeID := string(cluster.NodeOf(replica).ID)
-		input := tcpCheckedDB(hostA)
-		input.NodeID = nodeID
-		register(t, server, input)
-		cluster.RunFor(checkInterval)
-
-		// A maintenance of the replica itself is refused.
-		_, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: replica.ID})
-		fixture.WantText(t, err, "node drain")
-
-		result := setMaintenance(t, server, model.SetMaintenanceInput{NodeID: nodeID})
-		fixture.Equal(t, "service in maintenance", "db", result.Services[0].Name)
-		fixture.Equal(t, "skipped service", replica.Name, result.Skipped[0].Name)
-
-		// db gets a maintenance of its own, which outlasts the node's.
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: "db"})
-		setMaintenance(t, server, model.SetMaintenanceInput{NodeID: nodeID, End: true})
-		time.Sleep(time.Second)
-		wantNoDBEntries(t, server)
-
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: "db", End: true})
-		time.Sleep(time.Second)
-		wantDBEntriesAt(t, server, hostA)
 	})
 }
 

@@ -10,9 +10,8 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // upgradingCluster has a follower of 0.12.0 until isUpgraded is set.
@@ -34,8 +33,8 @@ func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := upgradingCluster{clusterWithFollower{format: base.FormatMaintenances - 1}, new(atomic.Bool)}
-		server := fixture.Open(t, fixture.Setup{Opened: func(leader *registry.Registry) {
-			healthtest.CheckingHosts(&outside.Hosts{})(leader)
+		server := fixture.Open(t, fixture.Setup{Opened: func(leader *core.ControlPlane) {
+			fixture.CheckingHosts(&outside.Hosts{})(leader)
 			leader.Servers = cluster
 		}})
 		rack := model.Map{"rack": `7 "a": b]`, "site": "x"}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // checkOfJSON returns an HTTP check that expects a value at a path in a JSON answer.
@@ -17,7 +17,7 @@ func checkOfJSON(path, value string) model.Check {
 // storeCheckWithoutValidation gives a service one check, as an older release could have stored it.
 func storeCheckWithoutValidation(t *testing.T, server *fixture.Server, id model.ServiceID, check model.Check) {
 	t.Helper()
-	fixture.Commit(t, server.Registry, func(v state.View, w *state.Writes) error {
+	fixture.Commit(t, server.ControlPlane, func(v state.View, w *state.Writes) error {
 		service := v.Service(id).Clone()
 		service.Checks = []model.Check{check.WithDefaults()}
 		w.Service(service, "made older")

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // replacingDBWithRole returns the registration of a lease on hostA that replaces an earlier one. Its entry in the

@@ -9,8 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The addresses of simulated hosts. A host accepts connections until a test says otherwise, and no check leaves the
@@ -25,7 +24,7 @@ const (
 )
 
 // hostAddress returns the address of a simulated host, for tests that need many. Number 1 is hostA.
-func hostAddress(number int) string { return healthtest.HostAt(number) }
+func hostAddress(number int) string { return fixture.HostAt(number) }
 
 const (
 	dbPort = 5432
@@ -65,7 +64,7 @@ func noEntries() []model.RegistrationSpec { return []model.RegistrationSpec{} }
 // setupWithSimulatedHosts returns the setup of a server without nodes, and the hosts that its checks reach.
 func setupWithSimulatedHosts(t *testing.T) (fixture.Setup, *outside.Hosts) {
 	hosts := &outside.Hosts{}
-	return fixture.Setup{Dir: t.TempDir(), Opened: healthtest.CheckingHosts(hosts)}, hosts
+	return fixture.Setup{Dir: t.TempDir(), Opened: fixture.CheckingHosts(hosts)}, hosts
 }
 
 // openWithSimulatedHosts starts a server without nodes, and returns it with the hosts that its checks reach.
@@ -81,17 +80,6 @@ func restartAfterDowntime(t *testing.T, server *fixture.Server, setup fixture.Se
 	server.Stop()
 	time.Sleep(downtime)
 	*server = *fixture.Open(t, setup)
-}
-
-// withAlertingCluster runs a test in virtual time, with three nodes and a receiver of alerts. The server's checks reach
-// the simulated hosts.
-func withAlertingCluster(t *testing.T, test func(*testing.T, *healthtest.FaultyCluster, *outside.Hosts)) {
-	healthtest.WithFaultyCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster) {
-		hosts := &outside.Hosts{}
-		cluster.Setup.Opened = healthtest.CheckingHosts(hosts)
-		healthtest.Reopen(cluster.AlertCluster, cluster.Setup)
-		test(t, cluster, hosts)
-	})
 }
 
 // joinNode registers a small node, whose agent has no features.
@@ -164,7 +152,7 @@ func setMaintenance(
 	t *testing.T, server *fixture.Server, input model.SetMaintenanceInput,
 ) *model.SetMaintenancePayload {
 	t.Helper()
-	return healthtest.Maintain(t, server, input)
+	return fixture.Maintain(t, server, input)
 }
 
 // httpAnswer returns an HTTP response without a body.

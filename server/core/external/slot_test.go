@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // wantEntryCountThroughout waits for a span, and expects that the feed has that many entries every 100 ms.

@@ -7,8 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A second registration of the same name, address and port is refused. With IfMissing, it returns the first service.
@@ -95,28 +94,5 @@ func TestUpdate_KeepsAServiceUnpublishedUntilItsEntriesAreReset(t *testing.T) {
 		update(t, server, model.UpdateServiceInput{ID: "db", ResetEntries: true})
 		time.Sleep(time.Second)
 		wantDBEntriesAt(t, server, hostA)
-	})
-}
-
-// An external service may name the node on which it runs, but the server checks it directly. So it stays healthy, and
-// can still be updated, after that node was lost with the replica of an app.
-func TestUpdate_WorksAfterTheLossOfTheServicesNode(t *testing.T) {
-	t.Parallel()
-	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, _ *outside.Hosts) {
-		const replicas = 1
-		cluster.Runs(fixture.WebApp(replicas)) // deploys the app web
-		replica := cluster.First()
-		node := cluster.NodeOf(replica)
-		input := tcpCheckedDB(hostA)
-		input.NodeID = string(node.ID)
-		register(t, cluster.Server, input)
-
-		cluster.Silent[node.UID] = true // its agent sends no more reports
-		cluster.RunFor(6 * time.Minute) // long enough for the server to remove the node
-
-		fixture.Equal(t, "the node is live", false, cluster.View().NodeByUID(node.UID).Live())
-		wantDBEntriesAt(t, cluster.Server, hostA)
-		wantContains(t, cluster.Explain("db"), "OK service")
-		update(t, cluster.Server, model.UpdateServiceInput{ID: "db", Port: new(dbPort + 1)})
 	})
 }

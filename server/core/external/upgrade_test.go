@@ -7,9 +7,8 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // clusterWithFollower stands for a cluster of servers that is being upgraded. Its follower s2 has an older data format.
@@ -29,8 +28,8 @@ func (clusterWithFollower) Leads() bool { return true }
 // openLeaderWithFollowerOfFormat starts a leading server whose follower s2 knows only that data format.
 func openLeaderWithFollowerOfFormat(t *testing.T, format base.Format) *fixture.Server {
 	t.Helper()
-	return fixture.Open(t, fixture.Setup{Opened: func(leader *registry.Registry) {
-		healthtest.CheckingHosts(&outside.Hosts{})(leader)
+	return fixture.Open(t, fixture.Setup{Opened: func(leader *core.ControlPlane) {
+		fixture.CheckingHosts(&outside.Hosts{})(leader)
 		leader.Servers = clusterWithFollower{format: format}
 	}})
 }

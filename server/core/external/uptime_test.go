@@ -7,14 +7,13 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // outageDurations returns how long each outage of the name db has lasted, the latest first, rounded to ten seconds.
 func outageDurations(t *testing.T, server *fixture.Server) (durations []time.Duration) {
 	t.Helper()
-	for _, outage := range healthtest.UptimeOf(t, server, "db").Outages {
+	for _, outage := range fixture.UptimeOf(t, server, "db").Outages {
 		durations = append(durations, outage.Duration.Round(10*time.Second))
 	}
 	return durations

@@ -10,20 +10,19 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // watchHealth subscribes to the health of all objects that match a filter. The watcher keeps the last event of each.
-func watchHealth(t *testing.T, server *fixture.Server, filter model.HealthFilter) *healthtest.Board {
+func watchHealth(t *testing.T, server *fixture.Server, filter model.HealthFilter) *fixture.Board {
 	t.Helper()
-	return healthtest.NewBoard(t, server, filter)
+	return fixture.NewBoard(t, server, filter)
 }
 
 type severities map[model.ServiceID]model.Severity
 
 // wantWatcherShows expects that a watcher knows exactly these services, with these severities.
-func wantWatcherShows(t *testing.T, watcher *healthtest.Board, want severities) {
+func wantWatcherShows(t *testing.T, watcher *fixture.Board, want severities) {
 	t.Helper()
 	var lines []string
 	for id, severity := range want {
@@ -34,7 +33,7 @@ func wantWatcherShows(t *testing.T, watcher *healthtest.Board, want severities) 
 }
 
 // wantAllViewsAgree expects that this watcher, a new watcher, a query and `muster why` give each object one severity.
-func wantAllViewsAgree(t *testing.T, watcher *healthtest.Board) {
+func wantAllViewsAgree(t *testing.T, watcher *fixture.Board) {
 	t.Helper()
 	watcher.WantAgreement()
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A node that drains takes no new instance. Its instances may end by themselves until the deadline, at which the server

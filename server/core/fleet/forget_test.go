@@ -8,8 +8,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/liveness"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // Only a dead node may be forgotten. A server that has just started can't tell whether a silent node is dead. It
@@ -53,7 +53,7 @@ func TestForgetNode_NeedsConsentUntilTheNodeIsPruned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const pruneAfter = 2 * time.Minute
-		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{Liveness: liveness.Options{PruneAfter: pruneAfter}}})
+		server := fixture.Open(t, fixture.Setup{Opts: core.Options{Liveness: liveness.Options{PruneAfter: pruneAfter}}})
 		for _, id := range []string{"silent", "pruned"} {
 			node := server.Join(t, id, 4, 4096)
 			launch := fixture.Launch(model.Nano)

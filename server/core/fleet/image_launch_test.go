@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An OCI image runs only on a node whose agent supports such images, and whose architecture the image has. A queued

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A launch chooses a node and an address, and reserves the capacity of the instance's type, all in one commit.
@@ -207,7 +207,7 @@ func TestLaunchInstance_PlacesQueuedInstancesInOrder(t *testing.T) {
 // A launch is not queued if it doesn't ask for that, if no node could ever fit it, or if the queue is full.
 func TestLaunchInstance_RefusesWhatCannotBeQueued(t *testing.T) {
 	t.Parallel()
-	server := fixture.Open(t, fixture.Setup{Opts: registry.Options{MaxPending: 2}})
+	server := fixture.Open(t, fixture.Setup{Opts: core.Options{MaxPending: 2}})
 	joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: mediumMB})
 
 	largerThanAnyNode := model.LaunchInstanceInput{Type: model.Large, Image: "minimal", Queue: true}

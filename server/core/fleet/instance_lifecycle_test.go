@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An instance is STOPPING until its node reports its end. It is then STOPPED, even if it had to be killed, and releases
@@ -106,7 +106,7 @@ func TestTerminateInstance_RecordIsDeletedAfterItsRetention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const retention = 5 * time.Second
-		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: retention}})
+		server := fixture.Open(t, fixture.Setup{Opts: core.Options{TerminatedTTL: retention}})
 		node := joinNode(t, server, nodeSpec{ID: "n1"})
 		id := server.Launch(t, fixture.Launch(model.Nano)).ID
 		_, _, err := server.Fleet.TerminateInstance(fixture.Ctx, id)

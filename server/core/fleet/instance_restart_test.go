@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An instance that has ended starts again if it has rebooted, or if its restart policy says so. Only then does it keep

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A running instance gets a larger size at its next start. The memory is reserved at once, so that the start can't lack

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An agent that has restarted registers with its uid and a higher incarnation (the count of its starts), and is the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // SSH keys and user data are for the first boot of a system. A launch is refused if they could not work there.

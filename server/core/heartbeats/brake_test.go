@@ -9,8 +9,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/liveness"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The statuses that wantNodes compares. A node is gone after it was pruned.
@@ -255,7 +255,7 @@ func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: registry.Options{
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: core.Options{
 			Liveness:      liveness.Options{Interval: time.Second, UnhealthyAfter: 3 * time.Second, PruneAfter: time.Minute},
 			SweepInterval: time.Second,
 		}})
@@ -307,7 +307,7 @@ func TestLiveness_Evidence(t *testing.T) {
 // record is deleted, after three days, the machine gets a new uid.
 func TestNode_TombstoneAndForget(t *testing.T) {
 	t.Parallel()
-	fixture.InVirtualTimeWith(t, fixture.ForDays(registry.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
+	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		n := joinNode(t, w, "n1")
 		if _, _, err := w.Fleet.CordonNode(fixture.Ctx, "n1", "disk swap"); err != nil {
 			t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -142,7 +142,7 @@ func TestLiveness_IdleHourChangesNothing(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		l := &fixture.CountingStore{}
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Wrap: func(s registry.Store) registry.Store {
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Wrap: func(s state.Store) state.Store {
 			l.Store = s
 			return l
 		}})

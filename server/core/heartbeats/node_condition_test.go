@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The cluster shows the conditions of a node's last heartbeat, without duplicates and invalid ones, and only a

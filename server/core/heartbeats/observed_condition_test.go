@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // condition returns the condition of n1 with a code; nil: it does not hold.

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // If a removed and forgotten machine joins again, it must remove only the instance that an operator has terminated. Its
@@ -150,7 +151,7 @@ func TestNodeConditions_AnAddressOfAnotherNodesNetwork(t *testing.T) {
 
 // full is a store on a disk that has no room for a while.
 type full struct {
-	registry.Store
+	state.Store
 	refused int                         // how often it refuses
 	stored  map[model.NodeUID]time.Time // what it took last
 }
@@ -171,10 +172,10 @@ func TestLastSeen_IsStoredLaterWhenTheDiskWasFull(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f := &full{refused: 1}
-		w := fixture.Open(t, fixture.Setup{Dir: dir, Wrap: func(s registry.Store) registry.Store {
+		w := fixture.Open(t, fixture.Setup{Dir: dir, Wrap: func(s state.Store) state.Store {
 			f.Store = s
 			return f
-		}, Opts: registry.Options{FlushInterval: time.Minute}})
+		}, Opts: core.Options{FlushInterval: time.Minute}})
 		n := joinNode(t, w, "n1")
 		w.Beat(t, n)
 		heard := w.Heartbeats.LastSeen(n)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // If each run of the server is shorter than its start-up grace, a dead node still becomes UNHEALTHY, and is not pruned.

@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A node and its instance show the usage that a heartbeat has last reported, without any SQL statement or change. An
 // instance that the report omits, or that has stopped, has no usage.
 func TestUsage_IsToldByBeatsAndCommitsNothing(t *testing.T) {
 	t.Parallel()
-	w, n, i, _ := fixture.OpenWithLogs(t, registry.Options{})
+	w, n, i, _ := fixture.OpenWithLogs(t, core.Options{})
 	if u := w.Heartbeats.NodeUsage(n); u != nil {
 		t.Errorf("before it was told: %+v", u)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/external"
 	"github.com/muster-cloud/muster/server/core/fleet"
+	"github.com/muster-cloud/muster/server/core/traffic"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 )
@@ -39,6 +40,7 @@ func (r *Area) observeSymptoms(v View) *observation {
 			r.hosts.Symptoms(v),
 			external.Symptoms(v),
 			catalog.CheckSecretSymptoms(v),
+			traffic.ForwardingSymptoms(v),
 			fleet.UnconfinedNotices(v),
 			base.DrillSymptoms(v),
 			r.StepSymptoms(),

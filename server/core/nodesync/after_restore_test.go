@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // If the whole disk of the server is put back to a backup, only the nodes know of it. Their reports make the server

@@ -3,9 +3,10 @@ package nodesync_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A node fetches its assignments, the instances that it is to run, and each answer has a tag. With the tag of the last
@@ -14,14 +15,18 @@ import (
 func TestAssignmentChanges_AreRelativeToTheLastReceivedAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const nodeMemoryMB, replicas = 4096, 3
+		const nodeMemoryMB, instances = 4096, 3
 		cluster := fixture.NewCluster(t, nodeMemoryMB)
-		cluster.Runs(fixture.WebApp(replicas))                               // deploys the app, and waits until it runs
+		for range instances {
+			cluster.Launch(t, fixture.Launch(model.Nano))
+		}
+		cluster.Advance(30 * time.Second) // until they run
+
 		node := &fakeNode{Node: cluster.Machines[0], server: cluster.Server} // the only node
 
 		const noTag = ""
 		first := fetchChangesSince(t, node, noTag)
-		wantAnswer(t, first, answer{Complete: true, Instances: replicas})
+		wantAnswer(t, first, answer{Complete: true, Instances: instances})
 
 		second := fetchChangesSince(t, node, first.Tag)
 		wantAnswer(t, second, answer{Complete: false, Instances: 0})
@@ -35,7 +40,7 @@ func TestAssignmentChanges_AreRelativeToTheLastReceivedAnswer(t *testing.T) {
 		wantAnswer(t, repeated, answer{Complete: false, Instances: 1})
 
 		withOutdatedTag := fetchChangesSince(t, node, first.Tag)
-		wantAnswer(t, withOutdatedTag, answer{Complete: true, Instances: replicas + 1})
+		wantAnswer(t, withOutdatedTag, answer{Complete: true, Instances: instances + 1})
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
 

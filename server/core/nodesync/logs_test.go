@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The server fetches a log from the agent, and passes it on as valid text. The first piece says how many of the
@@ -249,7 +249,7 @@ func TestInstanceLogs_RefusesInvalidRequestsAndNeedsAnAgent(t *testing.T) {
 func TestInstanceLogs_LimitsTheReadersOfANode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{LogReadersPerNode: 1}})
+		server := fixture.Open(t, fixture.Setup{Opts: core.Options{LogReadersPerNode: 1}})
 		node := joinNode(t, server, firstRegistration("n1"))
 		instance := launchRunningInstance(t, node)
 		agent := connectLogAgent(t, node)
@@ -465,4 +465,11 @@ func (f *logFollower) received() logPieces {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.pieces)
+}
+
+func TestForward_NeedsANewAgent(t *testing.T) {
+	t.Parallel()
+	w, _, i, _ := fixture.OpenWithLogs(t, core.Options{})
+	_, err := w.AgentCalls.Forward(fixture.Ctx, i.ID, model.ExecRequest{Session: "s", Port: 80})
+	fixture.WantText(t, err, "lacks the feature app-sessions")
 }

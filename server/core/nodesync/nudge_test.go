@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/protocol/agentport"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A nudge tells an agent to fetch its assignments. An agent that supports it is nudged over its open WebSocket, when it

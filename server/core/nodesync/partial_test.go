@@ -8,7 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/nodelink"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // When an instance gets a further service, only that service is transferred, in the assignments and in the report.

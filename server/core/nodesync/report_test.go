@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // When the program of an instance fails, the server stores how it has ended, releases its capacity, and tells the agent

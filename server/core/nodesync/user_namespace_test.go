@@ -2,10 +2,9 @@ package nodesync_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An old agent would ignore a user namespace, and run the instance as root of the node. So the instance is not placed
@@ -79,31 +78,6 @@ func TestUserNamespace_RefusesFilesAndDevicesOfTheNode(t *testing.T) {
 			fixture.WantText(t, err, "cannot use the device")
 		})
 	}
-}
-
-// A job runs in an instance of its own, with the settings of its app. The job's user namespace applies only to that
-// instance, and not to the replicas of the app.
-func TestUserNamespace_OfAJobDoesNotApplyToItsApp(t *testing.T) {
-	t.Parallel()
-	job := model.JobInput{JobSettings: model.JobSettings{Name: "tidy", App: "shop/web", Command: []string{"tidy"}}}
-	job.UserNamespace = true
-	fixture.WithJob(t, job, func(t *testing.T, shop *fixture.Shop) { // the app shop/web runs, and has this job
-		file := fixture.ShopFile("web")
-		file.Apps[0].App.Runtime.UserNamespace = new(false)
-		shop.Up(file)
-		shop.Advance(time.Minute)
-		shop.RunJob()
-
-		instanceOfJob := shop.Service(shop.JobRuns()[0].ServiceID).InstanceID
-		// The cluster has the job's instance, and the replicas of the app.
-		for instance := range shop.View().Instances() {
-			if instance.Desired != model.WantRunning {
-				continue
-			}
-			wantUserNamespace := instance.ID == instanceOfJob
-			fixture.Equal(t, instance.Name+" has a user namespace", wantUserNamespace, instance.UserNamespace)
-		}
-	})
 }
 
 // reportFeatures tells the server which features the node's agent has now, and nothing about instances.

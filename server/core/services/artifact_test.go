@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The file behind a deployUrl can change. So the first checksum that a node reports for its download is stored, and the

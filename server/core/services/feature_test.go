@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An old agent would ignore a setting that it does not know. So a queued service with such a setting waits until an

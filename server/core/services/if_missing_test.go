@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // With IfMissing, a repeated request returns the existing service. It never returns a deployed service (which muster

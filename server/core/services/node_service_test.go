@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // The agent of a node can register services in its own instances. The grants of its key say which names it may publish.
@@ -61,12 +61,12 @@ func TestNodeService_IsPublishedUntilItsNodeRemovesIt(t *testing.T) {
 func TestNodeService_RefusesForeignNamesAndAddresses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}, Extension: fixture.FakeOwners()})
 		node := joinNodeWithGrants(t, server, "feed=prod/cache", "feed=Main/WEB")
 		instance := launchRunningInstance(t, node)
 		otherNode := joinNode(t, server, "n2")
 		otherInstance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new("n2")})
-		deployAppWithoutReplicas(t, server, "web") // owns main/web, in any case of letters
+		server.AddOwner(t, "web") // owns main/web, in any case of letters
 
 		// Each case adds one forbidden entry to a registration that is otherwise allowed. An entry without a Service
 		// has the name of the registered service, cache.
@@ -94,14 +94,6 @@ func TestNodeService_RefusesForeignNamesAndAddresses(t *testing.T) {
 		_, _, err = server.RegisterService(node.asAgent(), model.RegisterServiceInput{InstanceID: instance.ID, Name: "web"})
 		fixture.Equal(t, "a service with the name of an app", model.Forbidden, model.CodeOf(err))
 	})
-}
-
-func deployAppWithoutReplicas(t *testing.T, server *fixture.Server, name string) {
-	t.Helper()
-	input := fixture.WebApp(0)
-	input.Name = name
-	_, err := server.Apps.DeployApp(fixture.Ctx, input)
-	fixture.NoError(t, err)
 }
 
 // A node's key reaches only the instances of that node, and only the services that the node has registered in them.
@@ -232,7 +224,7 @@ func TestNodeService_IsNotPublishedAtAnAddressThatItsNodeOnlyClaims(t *testing.T
 func TestNodeService_YieldsItsNameToALaterApp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}, Extension: fixture.FakeOwners()})
 		node := joinNodeWithGrants(t, server, "feed=Main/WEB")
 		service := registerAndPublishAsAgent(t, node, model.RegisterServiceInput{
 			InstanceID:         launchRunningInstance(t, node).ID,
@@ -241,15 +233,10 @@ func TestNodeService_YieldsItsNameToALaterApp(t *testing.T) {
 			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "Main", Protocol: "tcp", Service: "WEB"}},
 		})
 
-		deployAppWithoutReplicas(t, server, "web")
+		server.AddOwner(t, "web")
 		wantWithdrawnBecause(t, server, service, "the name of an app")
-		const lookUpTag = false
-		explanation, err := server.Insight.Why(fixture.Ctx, "web", lookUpTag)
-		fixture.NoError(t, err)
-		fixture.Equal(t, "what `muster why web` explains", model.KindApp, explanation.Kind)
 
-		_, _, err = server.RemoveApp(fixture.Ctx, "web")
-		fixture.NoError(t, err)
+		server.RemoveOwner(t, "web")
 		wantOnlyEntryInFeed(t, server, "WEB")
 	})
 }

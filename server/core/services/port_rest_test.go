@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A node port that the server has chosen rests after its service has ended: for the time AddressRest, the server does
@@ -34,7 +34,7 @@ func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			const rest = 20 * time.Second
-			setup := fixture.Setup{Dir: t.TempDir(), Opts: registry.Options{AddressRest: rest, TerminatedTTL: time.Second}}
+			setup := fixture.Setup{Dir: t.TempDir(), Opts: core.Options{AddressRest: rest, TerminatedTTL: time.Second}}
 			synctest.Test(t, func(t *testing.T) {
 				server := fixture.Open(t, setup)
 				node := joinNode(t, server, "n1")

@@ -10,8 +10,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 const (
@@ -113,7 +113,7 @@ func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
 	t.Parallel()
 	const onlyPort = 30000
 	var clock adjustableClock
-	options := registry.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
+	options := core.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
 	server := fixture.Open(t, fixture.Setup{Opts: options})
 	first := queueServiceWithAnyNodePort(t, server, "first")
 	second := queueServiceWithAnyNodePort(t, server, "second")
@@ -149,7 +149,7 @@ func TestNodePort_IsAssignedAtALaterStartOfTheInstance(t *testing.T) {
 	t.Parallel()
 	const onlyPort = 30000
 	var clock adjustableClock
-	options := registry.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
+	options := core.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
 	server := fixture.Open(t, fixture.Setup{Opts: options})
 	withPort := queueServiceWithAnyNodePort(t, server, "first")
 	withoutPort := queueServiceWithAnyNodePort(t, server, "second")

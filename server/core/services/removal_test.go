@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // webServiceWithOwnInstance returns the input that deploys the service web, and launches an instance for it.
@@ -248,7 +248,7 @@ func TestRemoveService_ItsRecordIsDeletedAfterTheRetention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const retention = time.Minute
-		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: retention}})
+		server := fixture.Open(t, fixture.Setup{Opts: core.Options{TerminatedTTL: retention}})
 		node := joinNode(t, server, "n1")
 		instance := launchRunningInstance(t, node)
 		input := webServiceIn(instance)

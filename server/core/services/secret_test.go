@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A container gets its secrets when it starts, so a restart of the service restarts the instance only for a new value.
 func TestRestart_GivesADeployedServiceTheChangedSecret(t *testing.T) {
 	t.Parallel()
 	server := openServerForSettings(t)
-	fixture.SetSecret(t, server.Registry, "pw", "leaked")
+	fixture.SetSecret(t, server.ControlPlane, "pw", "leaked")
 	web, _, err := server.Services.DeployService(fixture.Ctx, model.DeployServiceInput{
 		Type:    new(model.Nano),
 		Name:    "web",
@@ -34,11 +34,11 @@ func TestRestart_GivesADeployedServiceTheChangedSecret(t *testing.T) {
 	fixture.NoError(t, fixture.ErrOf3(server.Services.RestartService(fixture.Ctx, web.ID)))
 	wantAssigned("leaked", 1)
 
-	fixture.SetSecret(t, server.Registry, "pw", "second")
+	fixture.SetSecret(t, server.ControlPlane, "pw", "second")
 	fixture.NoError(t, fixture.ErrOf3(server.Services.RestartService(fixture.Ctx, web.ID)))
 	wantAssigned("second", 2)
 
-	fixture.SetSecret(t, server.Registry, "pw", "third")
+	fixture.SetSecret(t, server.ControlPlane, "pw", "third")
 	fixture.NoError(t, fixture.ErrOf3(server.Fleet.RestartInstance(fixture.Ctx, web.InstanceID)))
 	wantAssigned("third", 3)
 }

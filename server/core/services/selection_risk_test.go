@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A selector can empty thousands of names. Up to 20 are a risk each. More are a single risk, whose name is the bare code

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A change of labels gives the node no new assignment, so that no process and no check starts again. A deployed
@@ -61,7 +61,7 @@ func TestRemoveServices_TerminatingAnInstanceIsARisk(t *testing.T) {
 	fixture.Equal(t, "instance after the consent", model.WantTerminated, server.View().Instance(web.InstanceID).Desired)
 }
 
-// The removal of one service takes no other service and no domain with it, and its plan names what else the instance has.
+// The removal of one service takes no other service and no domain with it.
 func TestRemoveService_RefusesToTakeOtherServicesWithIt(t *testing.T) {
 	t.Parallel()
 	server := openServerForSettings(t)
@@ -73,10 +73,6 @@ func TestRemoveService_RefusesToTakeOtherServicesWithIt(t *testing.T) {
 	site := model.UpdateInstanceInput{ID: web.InstanceID, Hosts: []model.HostInput{{Host: "a.internal", Port: new(81)}}}
 	fixture.NoError(t, fixture.ErrOf3(server.Fleet.UpdateInstance(fixture.Ctx, site)))
 
-	plan, err := server.Previews.Describe(fixture.Ctx, "removeService", map[string]any{"id": "web"})
-	fixture.NoError(t, err)
-	fixture.Equal(t, "the plan",
-		[]string{"the instance also has these services: sidecar", "these domains are removed: a.internal"}, plan[2:])
 	fixture.WantCode(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "web")), model.Conflict)
 	fixture.Equal(t, "instance after the refusal", model.WantRunning, server.View().Instance(web.InstanceID).Desired)
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // webServiceIn returns the input that deploys the service web, with port 80, into an instance. It asks for no entry in

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
 	"github.com/muster-cloud/muster/server/externalcheck"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // registrationSetting is a field of RegisterServiceInput that becomes a part of the service.
@@ -116,7 +116,7 @@ func TestRegistrationSettings_ArriveOnEachPath(t *testing.T) {
 // openServerForSettings returns a server that accepts external services, and updates of services in its instance i-1.
 func openServerForSettings(t *testing.T) *fixture.Host {
 	t.Helper()
-	server := fixture.NewHost(t, fixture.Setup{Opened: func(r *registry.Registry) { r.NewChecker = externalcheck.New }})
+	server := fixture.NewHost(t, fixture.Setup{Opened: func(r *core.ControlPlane) { r.NewChecker = externalcheck.New }})
 	node := fixture.NodeInput("n1", 4, 4096)
 	node.UID, node.Incarnation, node.Features = &server.TheNode.UID, server.TheNode.Incarnation, model.Features()
 	_, err := server.NodeSync.RegisterNode(fixture.Ctx, node)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // An update changes only what it names. The service keeps its id, its node port and its entry in the feed, so that its
@@ -152,21 +152,6 @@ func TestUpdateService_RefusesWhatARegistrationWouldRefuse(t *testing.T) {
 		// Not even an operator can update the deployed service.
 		_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "web"})
 		fixture.WantText(t, err, "was deployed")
-	})
-}
-
-// A replica gets its settings from its app, so it can't be updated by itself.
-func TestUpdateService_RefusesAReplica(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const nodeMemoryMB, replicas = 4096, 1
-		cluster := fixture.NewCluster(t, nodeMemoryMB)
-		cluster.Runs(fixture.WebApp(replicas)) // deploys the app, and waits until it runs
-		replica := cluster.First()             // the service of its only replica
-
-		_, _, err := cluster.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: replica.ID})
-
-		fixture.WantText(t, err, "is a replica")
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
 // A service that fails its check and recovers causes two events for a subscriber to health without a filter: one for
@@ -66,7 +66,7 @@ func TestSeverity_SubscribersAgreeWithTheQuery(t *testing.T) {
 					want := serviceEvent{Name: "web", Status: "RUNNING", Severity: host.queriedSeverity()}
 					liveEvents = append(liveEvents, newLiveEvents()...)
 					fixture.Equal(t, "the live subscriber", want, host.lastServiceEvent(liveEvents))
-					presentEvents := presentHealthEvents(t, host.Server, nil)
+					presentEvents := host.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})()
 					fixture.Equal(t, "a new subscriber", want, host.lastServiceEvent(presentEvents))
 					resumedEvents := slices.Concat(stateAtOldCursor, healthEventsSince(t, host.Server, oldCursor))
 					fixture.Equal(t, "a resumed subscriber", want, host.lastServiceEvent(resumedEvents))
@@ -134,7 +134,8 @@ func (h *hostWithService) changeServiceAtRandom(t *testing.T, random *rand.Rand)
 	default:
 		h.conditions = nil
 	}
-	h.sleepWithHeartbeats(t, pick(random, 100*time.Millisecond, 2*time.Second, 8*time.Second, 40*time.Second))
+	pauses := []time.Duration{100 * time.Millisecond, 2 * time.Second, 8 * time.Second, 40 * time.Second}
+	h.sleepWithHeartbeats(t, pauses[random.IntN(len(pauses))])
 }
 
 func (h *hostWithService) queriedSeverity() model.Severity {

@@ -7,24 +7,24 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
-	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/core/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 )
 
 // newRatings catches up, and returns the id, the severity and the reason in each event of an object.
-func (s *subscriber) newRatings(t *testing.T) (ratings []string) {
-	for _, event := range s.catchUp(t) {
+func newRatings(t *testing.T, s *watchtest.Subscriber) (ratings []string) {
+	for _, event := range s.CatchUp(t) {
 		if event.Problem() == nil && event.Kind != model.KindCluster {
-			severity := *s.server.Insight.EventSeverity(s.caller, event)
+			severity := *s.Server.Insight.EventSeverity(s.Caller, event)
 			ratings = append(ratings, fmt.Sprint(event.ObjectID, " ", severity, ": ", event.Reason))
 		}
 	}
 	return ratings
 }
 
-func (c *testCluster) report(t *testing.T, service *model.Service, status model.CheckStatus) {
+func report(t *testing.T, c *watchtest.Cluster, service *model.Service, status model.CheckStatus) {
 	t.Helper()
-	input := model.ReportCheckInput{ServiceID: service.ID, Check: ttlCheck, Status: status}
+	input := model.ReportCheckInput{ServiceID: service.ID, Check: watchtest.TTLCheck, Status: status}
 	fixture.NoError(t, fixture.ErrOf(c.ReportCheck(fixture.Ctx, input)))
 }
 
@@ -32,15 +32,15 @@ func (c *testCluster) report(t *testing.T, service *model.Service, status model.
 func TestRating_AServiceSparesItsInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "n1")
-		box := c.launchRunningInstance(t, instanceSpec{Name: "box", Node: "n1"})
-		api := c.registerHealthyService(t, box, "api")
-		board, all := healthtest.NewPlainBoard(t, c.Server), c.subscribe(t, &model.HealthFilter{All: true})
+		c := watchtest.NewCluster(t, "n1")
+		box := c.LaunchRunningInstance(t, watchtest.InstanceSpec{Name: "box", Node: "n1"})
+		api := c.RegisterHealthyService(t, box, "api")
+		board, all := fixture.NewPlainBoard(t, c.Server), c.Subscribe(t, &model.HealthFilter{All: true})
 
-		c.reportedHealth[api.ID] = model.HealthBad
+		c.ReportedHealth[api.ID] = model.HealthBad
 		c.Advance(10 * time.Second)
 
-		fixture.Equal(t, "events with all", []string{"svc-1 CRITICAL: its check says UNHEALTHY"}, all.newRatings(t))
+		fixture.Equal(t, "events with all", []string{"svc-1 CRITICAL: its check says UNHEALTHY"}, newRatings(t, all))
 		why := c.Insight.WhyInstance(fixture.Ctx, c.View().Instance(box.ID))
 		fixture.Equal(t, "the instance", model.SeverityOK, why.Severity)
 		fixture.Equal(t, "its cause", string(api.ID), why.CauseID)
@@ -56,13 +56,13 @@ func TestRating_TheLastServiceOfANameIsCriticalAtOnce(t *testing.T) {
 	for _, all := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			host := startHostWithHealthyService(t)
-			board := subscribe(t, subscription{server: host.Server, caller: fixture.Ctx, filter: &model.HealthFilter{All: all}})
+			board := watchtest.Subscribe(t, watchtest.Subscription{Server: host.Server, Caller: fixture.Ctx, Filter: &model.HealthFilter{All: all}})
 
 			host.reportHealth(t, model.HealthWarning)
 			host.sleepWithHeartbeats(t, time.Minute)
 
 			reason := host.Insight.ServiceReason(fixture.Ctx, host.Service(host.service.ID))
-			fixture.Equal(t, "events", []string{"svc-1 CRITICAL: " + reason}, board.newRatings(t))
+			fixture.Equal(t, "events", []string{"svc-1 CRITICAL: " + reason}, newRatings(t, board))
 		})
 	}
 }
@@ -72,12 +72,12 @@ func TestRating_TheLastServiceOfANameIsCriticalAtOnce(t *testing.T) {
 func TestRating_TheOutageOfANamePassesBetweenItsServices(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		older := c.registerExternalService(t, externalService{Name: "db", Address: "127.0.0.1"})
-		newer := c.registerExternalService(t, externalService{Name: "db", Address: "127.0.0.2"})
-		c.report(t, older, model.CheckOK)
-		c.report(t, newer, model.CheckOK)
-		board := c.subscribe(t, &model.HealthFilter{})
+		c := watchtest.NewCluster(t)
+		older := c.RegisterExternalService(t, watchtest.ExternalService{Name: "db", Address: "127.0.0.1"})
+		newer := c.RegisterExternalService(t, watchtest.ExternalService{Name: "db", Address: "127.0.0.2"})
+		report(t, c, older, model.CheckOK)
+		report(t, c, newer, model.CheckOK)
+		board := c.Subscribe(t, &model.HealthFilter{})
 		const warns, works = ": its check alive is WARNING", " OK: all of its checks are OK"
 
 		for _, step := range []struct {
@@ -90,12 +90,12 @@ func TestRating_TheOutageOfANamePassesBetweenItsServices(t *testing.T) {
 			{newer, model.CheckOK, []string{"svc-2" + works, "svc-1 WARNING" + warns}},
 			{newer, model.CheckWarning, []string{"svc-2 WARNING" + warns, "svc-1 CRITICAL" + warns}},
 		} {
-			c.report(t, step.service, step.status)
+			report(t, c, step.service, step.status)
 			synctest.Wait()
-			fixture.Equal(t, fmt.Sprint("events after ", step.service.ID, " is ", step.status), step.want, board.newRatings(t))
+			fixture.Equal(t, fmt.Sprint("events after ", step.service.ID, " is ", step.status), step.want, newRatings(t, board))
 		}
 		c.Advance(time.Minute)
-		fixture.Equal(t, "later events", nil, board.newRatings(t))
+		fixture.Equal(t, "later events", nil, newRatings(t, board))
 	})
 }
 
@@ -103,22 +103,22 @@ func TestRating_TheOutageOfANamePassesBetweenItsServices(t *testing.T) {
 func TestRating_ANewReasonIsAnEvent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		db := c.registerExternalService(t, externalService{Name: "db"})
-		c.report(t, db, model.CheckCritical)
-		board := c.subscribe(t, &model.HealthFilter{})
+		c := watchtest.NewCluster(t)
+		db := c.RegisterExternalService(t, watchtest.ExternalService{Name: "db"})
+		report(t, c, db, model.CheckCritical)
+		board := c.Subscribe(t, &model.HealthFilter{})
 
 		synctest.Sleep(95 * time.Minute)
 		want := "svc-1 CRITICAL: its check alive is CRITICAL: no report came within 30m"
-		fixture.Equal(t, "events without reports", []string{want}, board.newRatings(t))
+		fixture.Equal(t, "events without reports", []string{want}, newRatings(t, board))
 
-		c.report(t, db, model.CheckCritical)
-		fixture.Equal(t, "events of a report", []string{"svc-1 CRITICAL: its check alive is CRITICAL"}, board.newRatings(t))
+		report(t, c, db, model.CheckCritical)
+		fixture.Equal(t, "events of a report", []string{"svc-1 CRITICAL: its check alive is CRITICAL"}, newRatings(t, board))
 
 		for _, reason := range []string{"disk", "cable"} {
 			input := model.SetMaintenanceInput{ServiceID: db.ID, Reason: reason}
 			fixture.NoError(t, fixture.ErrOf(c.SetMaintenance(fixture.Ctx, input)))
-			fixture.Equal(t, "events of a maintenance", []string{"svc-1 IDLE: in maintenance: " + reason}, board.newRatings(t))
+			fixture.Equal(t, "events of a maintenance", []string{"svc-1 IDLE: in maintenance: " + reason}, newRatings(t, board))
 			fixture.Equal(t, "the query", "in maintenance: "+reason,
 				c.Insight.ServiceReason(fixture.Ctx, c.View().Service(db.ID)))
 		}
@@ -129,24 +129,24 @@ func TestRating_ANewReasonIsAnEvent(t *testing.T) {
 func TestOutage_APrunedNodeOffersNoCapacity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "n1", "n2", "n3")
+		c := watchtest.NewCluster(t, "n1", "n2", "n3")
 		before := c.View().LiveNode("n1")
-		schedulable := c.subscribe(t, &model.NodeFilter{Schedulable: new(true)})
+		schedulable := c.Subscribe(t, &model.NodeFilter{Schedulable: new(true)})
 
-		c.stopHeartbeats("n1")
-		c.Advance(pruneAfter + 3*time.Second)
+		c.StopHeartbeats("n1")
+		c.Advance(watchtest.PruneAfter + 3*time.Second)
 
 		pruned := c.View().ListedNode("n1")
-		schedulable.catchUp(t)
+		schedulable.CatchUp(t)
 		fixture.Equal(t, "it is schedulable", false, pruned.AcceptsInstances())
-		fixture.Equal(t, "among the schedulable nodes", "", schedulable.objects[string(pruned.UID)])
+		fixture.Equal(t, "among the schedulable nodes", "", schedulable.Objects[string(pruned.UID)])
 		fixture.Equal(t, "its free capacity", model.Capacity{}, *c.Fleet.Free(pruned))
 		wantCounts := []*model.StatusCount{{Status: "HEALTHY", Count: 2}, {Status: "PRUNED", Count: 1}}
 		fixture.Equal(t, "the counts", wantCounts, c.Insight.ClusterHealth(c.View().Scope).Nodes)
 
 		clear(c.Silent)
 		fixture.NoError(t, fixture.ErrOf(c.NodeSync.RegisterNode(fixture.Ctx, fixture.SameNodeInput(before))))
-		schedulable.catchUp(t)
-		fixture.Equal(t, "after its return", "HEALTHY", schedulable.objects[string(pruned.UID)])
+		schedulable.CatchUp(t)
+		fixture.Equal(t, "after its return", "HEALTHY", schedulable.Objects[string(pruned.UID)])
 	})
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 )
 
 // A key that is limited to a node must not learn where a service has moved. Its subscriber gets one event with left,
@@ -23,15 +24,15 @@ func TestWatch_AServiceThatLeavesTheNodeOfAKeyShowsOnlyItsOldRecord(t *testing.T
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				const addressOnN1 = "127.0.0.5"
-				cluster := newCluster(t, "n1", "n2", "n3")
-				db := cluster.registerExternalService(t, externalService{Name: "db", Node: "n1", Address: addressOnN1})
+				cluster := watchtest.NewCluster(t, "n1", "n2", "n3")
+				db := cluster.RegisterExternalService(t, watchtest.ExternalService{Name: "db", Node: "n1", Address: addressOnN1})
 				// The subscriber has read the present state, so catchUp returns only what the two moves cause.
-				subscriber := cluster.subscribeWithKeyForNode(t, "n1", filter)
+				subscriber := cluster.SubscribeWithKeyForNode(t, "n1", filter)
 
-				cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, NodeID: new("n2"), Address: new("127.0.0.6")})
-				cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, NodeID: new("n3"), Address: new("127.0.0.7")})
+				cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, NodeID: new("n2"), Address: new("127.0.0.6")})
+				cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, NodeID: new("n3"), Address: new("127.0.0.7")})
 
-				events := subscriber.catchUp(t)
+				events := subscriber.CatchUp(t)
 				if len(events) != 1 {
 					t.Fatalf("got %d events, want one", len(events))
 				}
@@ -54,24 +55,24 @@ func TestWatch_AKeyForADeletedNodeListsAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				cluster := newCluster(t, "n1", "n2", "n3")
-				box := cluster.launchRunningInstance(t, instanceSpec{Name: "box", Node: "n1"})
-				cluster.registerExternalService(t, externalService{Name: "db", Node: "n1"})
-				ofN1 := cluster.subscribeWithKeyForNode(t, "n1", filter)
-				ofN2 := cluster.subscribeWithKeyForNode(t, "n2", filter)
+				cluster := watchtest.NewCluster(t, "n1", "n2", "n3")
+				box := cluster.LaunchRunningInstance(t, watchtest.InstanceSpec{Name: "box", Node: "n1"})
+				cluster.RegisterExternalService(t, watchtest.ExternalService{Name: "db", Node: "n1"})
+				ofN1 := cluster.SubscribeWithKeyForNode(t, "n1", filter)
+				ofN2 := cluster.SubscribeWithKeyForNode(t, "n2", filter)
 
 				fixture.NoError(t, fixture.ErrOf3(cluster.Fleet.TerminateInstance(fixture.Ctx, box.ID)))
 				cluster.Advance(5 * time.Second)
-				cluster.stopHeartbeats("n1")
-				for range (pruneAfter + keepPrunedNodes + time.Minute) / time.Second {
-					cluster.advanceOneSecond()
+				cluster.StopHeartbeats("n1")
+				for range (watchtest.PruneAfter + watchtest.KeepPrunedNodes + time.Minute) / time.Second {
+					cluster.AdvanceOneSecond()
 				}
-				ofN1.catchUp(t)
-				ofN2.catchUp(t)
+				ofN1.CatchUp(t)
+				ofN2.CatchUp(t)
 
-				fixture.Equal(t, "objects of the key for n1", map[string]string{}, ofN1.objects)
-				fixture.Equal(t, "new listings of the key for n1", 1, ofN1.listings)
-				fixture.Equal(t, "new listings of the key for n2", 0, ofN2.listings)
+				fixture.Equal(t, "objects of the key for n1", map[string]string{}, ofN1.Objects)
+				fixture.Equal(t, "new listings of the key for n1", 1, ofN1.Listings)
+				fixture.Equal(t, "new listings of the key for n2", 0, ofN2.Listings)
 			})
 		})
 	}

@@ -10,9 +10,10 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
+	"github.com/muster-cloud/muster/server/core"
+	"github.com/muster-cloud/muster/server/core/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 	"github.com/muster-cloud/muster/server/externalcheck"
-	"github.com/muster-cloud/muster/server/registry"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // teamWatchers are subscriptions that each select env=prod and the services of one team.
@@ -33,7 +34,7 @@ func watchTeams(t *testing.T, server *fixture.Server, teams int) *teamWatchers {
 			&model.HealthFilter{Labels: labels},
 			&model.HealthFilter{Labels: labels, All: true},
 		}
-		spec, err := subscription{server: server, caller: fixture.Ctx, filter: filters[team%len(filters)]}.spec()
+		spec, err := watchtest.Subscription{Server: server, Caller: fixture.Ctx, Filter: filters[team%len(filters)]}.Spec()
 		fixture.NoError(t, err)
 		match := spec.Match
 		spec.Match = func(change *model.Change) (bool, bool) {
@@ -56,15 +57,15 @@ func TestWatch_OtherSelectorsCostAChangeNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const team = 500
-		cluster := newCluster(t, "n1")
-		db := cluster.registerExternalService(t, externalService{Name: "db"})
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, Labels: labelsOfTeam(team)})
+		cluster := watchtest.NewCluster(t, "n1")
+		db := cluster.RegisterExternalService(t, watchtest.ExternalService{Name: "db"})
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, Labels: labelsOfTeam(team)})
 		cluster.Advance(time.Second)
 		watchers := watchTeams(t, cluster.Server, 1000)
 		before := cluster.View().Head().Revision
 
 		for _, status := range []model.CheckStatus{model.CheckOK, model.CheckCritical, model.CheckOK} {
-			input := model.ReportCheckInput{ServiceID: db.ID, Check: ttlCheck, Status: status}
+			input := model.ReportCheckInput{ServiceID: db.ID, Check: watchtest.TTLCheck, Status: status}
 			fixture.NoError(t, fixture.ErrOf(cluster.ReportCheck(fixture.Ctx, input)))
 			cluster.Advance(2 * time.Minute)
 			watchers.dispatcher.Dispatch()
@@ -85,7 +86,7 @@ func TestWatch_OtherSelectorsCostAChangeNothing(t *testing.T) {
 // the rows that the server reads.
 func openWithTeams(t *testing.T, teams int, rows *atomic.Int64) *fixture.Server {
 	t.Helper()
-	server := fixture.Open(t, fixture.Setup{Opened: func(r *registry.Registry) {
+	server := fixture.Open(t, fixture.Setup{Opened: func(r *core.ControlPlane) {
 		r.NewChecker = externalcheck.New
 		fixture.CountRows(r, rows)
 	}})
@@ -95,7 +96,7 @@ func openWithTeams(t *testing.T, teams int, rows *atomic.Int64) *fixture.Server 
 			Address: "127.0.0.1",
 			Port:    5432,
 			Labels:  labelsOfTeam(team),
-			Checks:  []model.Check{{Name: ttlCheck, Kind: model.TTLCheck, Interval: 30 * time.Minute}},
+			Checks:  []model.Check{{Name: watchtest.TTLCheck, Kind: model.TTLCheck, Interval: 30 * time.Minute}},
 		})
 		fixture.NoError(t, err)
 		reportForTeam(t, server, team, model.CheckOK)
@@ -105,7 +106,7 @@ func openWithTeams(t *testing.T, teams int, rows *atomic.Int64) *fixture.Server 
 
 func reportForTeam(t *testing.T, server *fixture.Server, team int, status model.CheckStatus) {
 	t.Helper()
-	input := model.ReportCheckInput{ServiceID: model.ServiceID(fmt.Sprint("db", team)), Check: ttlCheck, Status: status}
+	input := model.ReportCheckInput{ServiceID: model.ServiceID(fmt.Sprint("db", team)), Check: watchtest.TTLCheck, Status: status}
 	fixture.NoError(t, fixture.ErrOf(server.ReportCheck(fixture.Ctx, input)))
 }
 
@@ -152,7 +153,7 @@ func TestWatch_ThePresentStateOfASelectorReadsOnlyItsOwnRows(t *testing.T) {
 			{filter: &model.HealthFilter{Labels: labels, All: true}, wantEvents: 2},
 		} {
 			before := rows.Load()
-			scan, err := subscription{server: server, caller: fixture.Ctx, filter: test.filter}.startScan()
+			scan, err := watchtest.Subscription{Server: server, Caller: fixture.Ctx, Filter: test.filter}.StartScan()
 			fixture.NoError(t, err)
 			follower, err := scan.Follow(fixture.Ctx, watch.Request{Initial: true})
 			fixture.NoError(t, err)

@@ -7,28 +7,29 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 )
 
 // A service enters a selection when it gains the labels, and leaves when it loses them. Other selectors get nothing.
 func TestWatch_FollowsTheLabelsOfAService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := newCluster(t, "n1")
-		db := cluster.registerExternalService(t, externalService{Name: "db"})
+		cluster := watchtest.NewCluster(t, "n1")
+		db := cluster.RegisterExternalService(t, watchtest.ExternalService{Name: "db"})
 		shop, blog := model.Map{"team": "shop"}, model.Map{"team": "blog"}
-		ofServices := cluster.subscribe(t, &model.ServiceFilter{Labels: shop})
-		ofHealth := cluster.subscribe(t, &model.HealthFilter{Labels: shop})
-		ofBlog := cluster.subscribe(t, &model.HealthFilter{Labels: blog, All: true})
+		ofServices := cluster.Subscribe(t, &model.ServiceFilter{Labels: shop})
+		ofHealth := cluster.Subscribe(t, &model.HealthFilter{Labels: shop})
+		ofBlog := cluster.Subscribe(t, &model.HealthFilter{Labels: blog, All: true})
 
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: shop})
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, RemoveLabels: []string{"team"}})
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: model.Map{"tier": "1"}})
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: shop})
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, RemoveLabels: []string{"team"}})
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: model.Map{"tier": "1"}})
 
-		want := []eventSummary{{ID: string(db.ID), Status: "RUNNING"}, {ID: string(db.ID), Status: "RUNNING", Left: true}}
-		fixture.Equal(t, "events of services", want, ofServices.newEvents(t))
-		fixture.Equal(t, "events of health", want, ofHealth.newEvents(t))
-		fixture.Equal(t, "events of another selector", nil, ofBlog.newEvents(t))
+		want := []watchtest.EventSummary{{ID: string(db.ID), Status: "RUNNING"}, {ID: string(db.ID), Status: "RUNNING", Left: true}}
+		fixture.Equal(t, "events of services", want, ofServices.NewEvents(t))
+		fixture.Equal(t, "events of health", want, ofHealth.NewEvents(t))
+		fixture.Equal(t, "events of another selector", nil, ofBlog.NewEvents(t))
 
 		ofDomains := &model.HealthFilter{Labels: shop, Kinds: []model.ChangeKind{model.KindHost}}
 		_, err := cluster.Subscriptions.WatchHealth(fixture.Ctx, ofDomains, watch.Request{})
@@ -41,23 +42,23 @@ func TestWatch_FollowsTheLabelsOfAService(t *testing.T) {
 func TestWatchHealth_EndsTheProblemOfAServiceThatLostItsLabels(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := newCluster(t, "n1")
-		db := cluster.registerExternalService(t, externalService{Name: "db"})
+		cluster := watchtest.NewCluster(t, "n1")
+		db := cluster.RegisterExternalService(t, watchtest.ExternalService{Name: "db"})
 		shop := model.Map{"team": "shop"}
-		subscriber := cluster.subscribe(t, &model.HealthFilter{Labels: shop, All: true})
+		subscriber := cluster.Subscribe(t, &model.HealthFilter{Labels: shop, All: true})
 		report := func(status model.CheckStatus) {
-			input := model.ReportCheckInput{ServiceID: db.ID, Check: ttlCheck, Status: status}
+			input := model.ReportCheckInput{ServiceID: db.ID, Check: watchtest.TTLCheck, Status: status}
 			fixture.NoError(t, fixture.ErrOf(cluster.ReportCheck(fixture.Ctx, input)))
 			cluster.Advance(2 * time.Minute)
 		}
 		report(model.CheckCritical)
-		fixture.Equal(t, "problems without the labels", 0, subscriber.openProblemsOf(t, string(db.ID)))
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, Labels: shop})
-		fixture.Equal(t, "problems with the labels", 1, subscriber.openProblemsOf(t, string(db.ID)))
+		fixture.Equal(t, "problems without the labels", 0, subscriber.OpenProblemsOf(t, string(db.ID)))
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, Labels: shop})
+		fixture.Equal(t, "problems with the labels", 1, subscriber.OpenProblemsOf(t, string(db.ID)))
 
-		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, Labels: model.Map{}})
+		cluster.MustUpdateService(t, model.UpdateServiceInput{ID: db.ID, Labels: model.Map{}})
 		report(model.CheckOK)
 
-		fixture.Equal(t, "problems after the recovery", 0, subscriber.openProblemsOf(t, string(db.ID)))
+		fixture.Equal(t, "problems after the recovery", 0, subscriber.OpenProblemsOf(t, string(db.ID)))
 	})
 }

@@ -6,7 +6,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 )
 
 // statusChange describes an event by the status of its object before and after the change.
@@ -140,7 +141,7 @@ func watchChangesFromNow(t *testing.T, server *fixture.Server, filter any) <-cha
 	t.Helper()
 	ctx, cancel := context.WithCancel(fixture.Ctx)
 	t.Cleanup(cancel)
-	events, err := subscription{server: server, filter: filter}.open(ctx)
+	events, err := watchtest.Subscription{Server: server, Filter: filter}.Open(ctx)
 	fixture.NoError(t, err)
 	fixture.Equal(t, "first event", model.EventSynced, (<-events).Type)
 	return events

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform"
 )
 
 // Short names for the parameters of mutations.
@@ -43,6 +44,7 @@ const (
 // concurrent use.
 type Area struct {
 	core *base.Core
+	deps *platform.Deps
 	wake chan struct{}
 	open atomic.Pointer[[]*model.Alert] // as of the last survey, oldest first
 
@@ -51,8 +53,8 @@ type Area struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *base.Core) *Area {
-	return &Area{core: c, wake: make(chan struct{}, 1), links: map[string][]*link{}}
+func New(c *base.Core, deps *platform.Deps) *Area {
+	return &Area{core: c, deps: deps, wake: make(chan struct{}, 1), links: map[string][]*link{}}
 }
 
 // watcher is the state of Run.

@@ -46,16 +46,16 @@ func (t *target) address(v View) (a notify.Address) {
 
 // sendMessage makes one attempt. A target of heartbeats gets one in place of m.
 func (r *Area) sendMessage(ctx context.Context, t *target, to notify.Address, m *notify.Message) error {
-	if r.core.AlertSender == nil {
+	if r.deps.AlertSender == nil {
 		return errNoSender
 	}
 	if base.IsDrill(r.core.View()) {
 		return errors.New("this cluster is a drill, and sends no alerts or heartbeats")
 	}
 	if t.isHeartbeat() {
-		return r.core.AlertSender.SendHeartbeat(ctx, to)
+		return r.deps.AlertSender.SendHeartbeat(ctx, to)
 	}
-	return r.core.AlertSender.Send(ctx, to, m)
+	return r.deps.AlertSender.Send(ctx, to, m)
 }
 
 func allTargets(v View) []*target { return targets.ListUnder(v, "") }
@@ -92,10 +92,10 @@ func (r *Area) checkInput(in model.AddAlertTargetInput) (string, error) {
 	if d := in.HeartbeatEvery; d != nil && (*d < time.Second || *d > 24*time.Hour) {
 		return "", model.InvalidField("heartbeatEvery", "%s is not between 1s and 24h", *d)
 	}
-	if r.core.AlertSender == nil {
+	if r.deps.AlertSender == nil {
 		return "", model.Errorf(model.Conflict, "%s", errNoSender)
 	}
-	scheme, err := r.core.AlertSender.Check(in.URL)
+	scheme, err := r.deps.AlertSender.Check(in.URL)
 	if err != nil {
 		return "", model.InvalidField("url", "%s", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/core/heartbeats"
 	"github.com/muster-cloud/muster/server/core/services"
+	"github.com/muster-cloud/muster/server/core/traffic"
+	"github.com/muster-cloud/muster/server/platform"
 	"github.com/muster-cloud/muster/server/resources/agentcalls"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 	"github.com/muster-cloud/muster/server/resources/network"
@@ -28,6 +30,8 @@ type Area struct {
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
 	services   *services.Area
+	traffic    *traffic.Area
+	deps       *platform.Deps
 
 	Stopwatches base.Stopwatches
 	queue       controller.Queue[model.AppID]
@@ -46,10 +50,11 @@ type Areas struct {
 	AgentCalls *agentcalls.Area
 	Fleet      *fleet.Area
 	Services   *services.Area
+	Traffic    *traffic.Area
 }
 
 // New returns the area. It starts nothing.
-func New(c *base.Core, uses Areas) *Area {
+func New(c *base.Core, deps *platform.Deps, uses Areas) *Area {
 	return &Area{
 		Core:       c,
 		network:    uses.Network,
@@ -58,6 +63,8 @@ func New(c *base.Core, uses Areas) *Area {
 		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
 		services:   uses.Services,
+		traffic:    uses.Traffic,
+		deps:       deps,
 		waiting:    waitingApps{},
 	}
 }

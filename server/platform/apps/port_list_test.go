@@ -169,12 +169,12 @@ func TestPortList_AfterARestore(t *testing.T) {
 		fixture.NoError(t, err)
 	}
 	deploy("lost", mappings{{Port: 80}, {Port: 90, Count: 3}})
-	a.RunServices(t, w)
+	a.RunServices(t, w.Server)
 	w.Stop()
 	restore()
 	deploy("new", mappings{{Port: 91, Target: 91}})
-	a.Reports(t, w)
-	fixture.Equal(t, "when it is found", "[80:80 any:90-92]", fmt.Sprint(a.Assigned(t, w, "lost").Ports()))
+	a.Reports(t, w.Server)
+	fixture.Equal(t, "when it is found", "[80:80 any:90-92]", fmt.Sprint(a.Assigned(t, w.Server, "lost").Ports()))
 	for s := range w.View().Services() {
 		if s.Name == "lost" {
 			_, _, err := w.Fleet.AdoptInstance(fixture.Ctx, s.InstanceID)

@@ -149,10 +149,10 @@ func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
 		if _, _, err := w.Services.DeployService(fixture.Ctx, in); err != nil {
 			t.Fatal(err)
 		}
-		a.RunServices(t, w)
+		a.RunServices(t, w.Server)
 		check := func(when string) {
-			a.Reports(t, w)
-			fixture.Equal(t, "the service "+when, runtime, withoutSecretIDs(a.Assigned(t, w, "web").Runtime))
+			a.Reports(t, w.Server)
+			fixture.Equal(t, "the service "+when, runtime, withoutSecretIDs(a.Assigned(t, w.Server, "web").Runtime))
 			ofInstance := runtime
 			ofInstance.UserNamespace = cmp.Or(runtime.UserNamespace, a.Desired.Instances[0].Runtime.UserNamespace) // a default
 			fixture.Equal(t, "the instance "+when, ofInstance, withoutSecretIDs(a.Desired.Instances[0].Runtime))

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 )
 
 // AppSubject returns the subject of an app.
@@ -43,14 +44,14 @@ func (e Explainer) judgeApp(a *model.App) (found []*explain.Finding) {
 		}
 	}
 	if v.Severity.IsProblem() && v.State != rolledBack && v.State != string(model.AppPaused) {
-		add(AppSubject(a), problemcode.AppUnhealthy, v.Severity, fmt.Sprintf("app %s is %s", path, v.State))
+		add(AppSubject(a), appproblem.AppUnhealthy, v.Severity, fmt.Sprintf("app %s is %s", path, v.State))
 		sick, _ := e.sickReplicas(a)
 		found[0].Recurs = slices.ContainsFunc(sick, e.KeepsCrashing)
 	} else if e.isInterrupted(a) {
-		add(AppSubject(a), problemcode.AppUnhealthy, model.SeverityCritical, "app "+path+" has no ready replica")
+		add(AppSubject(a), appproblem.AppUnhealthy, model.SeverityCritical, "app "+path+" has no ready replica")
 		found[0].Tolerated = true
 	} else if isLeftStopped(a) {
-		add(AppSubject(a), problemcode.AppUnhealthy, model.SeverityCritical, describeLeftStopped(a))
+		add(AppSubject(a), appproblem.AppUnhealthy, model.SeverityCritical, describeLeftStopped(a))
 	}
 	if code, severity, summary := e.overrunOf(a); code != "" {
 		for _, f := range found {
@@ -60,14 +61,14 @@ func (e Explainer) judgeApp(a *model.App) (found []*explain.Finding) {
 		found[len(found)-1].Covered = false
 	}
 	if a.Status == model.AppPaused {
-		add(explain.KeyOf(AppSubject(a), problemcode.RolloutPaused), problemcode.RolloutPaused, model.SeverityWarning,
+		add(explain.KeyOf(AppSubject(a), appproblem.RolloutPaused), appproblem.RolloutPaused, model.SeverityWarning,
 			fmt.Sprintf("the rollout of app %s is paused", path))
 	}
 	if failed := e.failedRelease(a); failed != nil && a.Desired == model.WantRunning && a.CurrentRelease > 0 {
-		add(explain.KeyOf(AppSubject(a), problemcode.ReleaseFailed), problemcode.ReleaseFailed, model.SeverityWarning,
+		add(explain.KeyOf(AppSubject(a), appproblem.ReleaseFailed), appproblem.ReleaseFailed, model.SeverityWarning,
 			fmt.Sprintf("release %d of app %s has failed", failed.Number, path))
 	} else if hasFailedRoute(a) {
-		add(explain.KeyOf(AppSubject(a), problemcode.ReleaseFailed), problemcode.ReleaseFailed, model.SeverityWarning,
+		add(explain.KeyOf(AppSubject(a), appproblem.ReleaseFailed), appproblem.ReleaseFailed, model.SeverityWarning,
 			fmt.Sprintf("the change of %s in app %s has failed", a.Reason().Subject, path))
 	}
 	if names := e.missedSecrets(a); len(names) > 0 {

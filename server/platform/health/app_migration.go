@@ -6,7 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/appstate"
-	"github.com/muster-cloud/muster/server/base/problemcode"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 	"github.com/muster-cloud/muster/server/resources/newerdata"
@@ -22,12 +22,12 @@ func (e Explainer) overrunOf(a *model.App) (code string, severity model.Severity
 				severity = model.SeverityCritical
 			}
 		}
-		return problemcode.MigrationOverdue, severity, "the migration of app " + path + " runs longer than its deadline"
+		return appproblem.MigrationOverdue, severity, "the migration of app " + path + " runs longer than its deadline"
 	case model.BecauseSlowStart:
 		if a.ReadyReplicas == 0 {
 			severity = model.SeverityCritical
 		}
-		return problemcode.SlowStart, severity,
+		return appproblem.SlowStart, severity,
 			"app " + path + " is still starting after its deadline, and may be migrating data"
 	}
 	return "", "", ""

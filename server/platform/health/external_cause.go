@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/appstate"
-	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
 )
 
@@ -114,7 +114,7 @@ func (w answer) leadWithCauses(causes []externalCause) {
 
 // traceExternalCause blames an external service that is down for a problem of an app or of its domain.
 func (t tracer) traceExternalCause(f *explain.Finding, app *model.App) {
-	mayFollow := f.Kind == model.KindHost || f.Code == problemcode.AppUnhealthy || f.Code == problemcode.ReleaseFailed
+	mayFollow := f.Kind == model.KindHost || f.Code == appproblem.AppUnhealthy || f.Code == appproblem.ReleaseFailed
 	if !mayFollow || f.Cause != "" || lacksNode(app) {
 		return
 	}

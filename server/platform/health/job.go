@@ -8,9 +8,9 @@ import (
 	"github.com/muster-cloud/muster/internal/text/schedule"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/appstate"
-	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 )
 
 // Job explains the state of a job.
@@ -149,7 +149,7 @@ func (e Explainer) judgeJob(j *appstate.Job) []*explain.Finding {
 	}
 	return []*explain.Finding{{
 		Key:       "job/" + j.Path(),
-		Code:      problemcode.JobFailing,
+		Code:      appproblem.JobFailing,
 		Kind:      model.KindJob,
 		SubjectID: appstate.Jobs.ID(j.Key()),
 		Name:      j.Path(),

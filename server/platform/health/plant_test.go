@@ -219,10 +219,10 @@ func serverFaults() map[string]fault {
 	}
 	return map[string]fault{
 		"BACKUP_LATE": failPart(func(r *registry.Registry, fails *atomic.Bool) {
-			r.Deps.Backups = lateBackups{isLate: fails}
+			r.Core.Backups = lateBackups{isLate: fails}
 		}),
 		"BACKUPS_NOT_ENCRYPTED": failPart(func(r *registry.Registry, fails *atomic.Bool) {
-			r.Deps.Backups = plainBackups{SlowArchive: &fixture.SlowArchive{}, isPlain: fails}
+			r.Core.Backups = plainBackups{SlowArchive: &fixture.SlowArchive{}, isPlain: fails}
 		}),
 		"AUTHORITY_EXPIRING": failPart(func(r *registry.Registry, fails *atomic.Bool) {
 			r.Certificates = expiringAuthority{expires: fails}

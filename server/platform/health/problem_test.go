@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/store"
@@ -34,7 +35,7 @@ func TestProblems_EachCode(t *testing.T) {
 		"DRILL":          "it never ends; see TestDrill_LeavesTheFormerNodesAlone",
 	}
 	for _, code := range codesInTheReference(t) {
-		if !problemcode.IsKnown(code) {
+		if !problemcode.IsKnown(code) && !slices.Contains(appproblem.Codes(), code) {
 			t.Errorf("%s has no row in package problemcode", code)
 			continue
 		}

@@ -113,7 +113,7 @@ func TestProblems_AHangingCommitIsCriticalInEveryView(t *testing.T) {
 func TestProblems_AnAlertWhoseCommitHangsHoldsBackNoOther(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		cluster.Setup.Opened = func(r *registry.Registry) { r.Deps.Backups = lateBackups{isLate: newSetFlag()} }
+		cluster.Setup.Opened = func(r *registry.Registry) { r.Core.Backups = lateBackups{isLate: newSetFlag()} }
 		disk := restartOnFreezableDisk(t, cluster)
 		cluster.RunFor(20 * time.Second) // the problem is stored, and its alert is not due yet
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/server/base/appstate"
-	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 )
 
@@ -20,7 +20,7 @@ func (w answer) explainSymptom(s state.Symptom) {
 			w.explainNewerData(projects.SettingsOf(w.View, app.Project), app)
 		}
 	}
-	if s.Code == problemcode.VersionBroken && !isAnyDown(causes) {
+	if s.Code == appproblem.VersionBroken && !isAnyDown(causes) {
 		w.explainChangedDataOfProject(slices.Collect(appstate.AppsIn(w.View, s.Name)))
 	}
 	w.leadWithCauses(causes)
@@ -28,7 +28,7 @@ func (w answer) explainSymptom(s state.Symptom) {
 
 // findCausesOfSymptom returns the failed external services behind a domain that fails, or behind a broken version.
 func (e Explainer) findCausesOfSymptom(s state.Symptom) []externalCause {
-	if s.Code == problemcode.VersionBroken {
+	if s.Code == appproblem.VersionBroken {
 		return e.findExternalCauses(slices.Collect(appstate.AppsIn(e.View, s.Name))...)
 	}
 	if app := appstate.App(e.View, s.App); app != nil && explain.FailsVisitors(s) {

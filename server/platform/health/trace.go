@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
 )
 
@@ -52,11 +53,11 @@ func (t tracer) traceDomain(f *explain.Finding, a *model.App) {
 	t.core.SetCause(f, explain.KeyOf(explain.SubjectOf(f.Key), problemcode.AuthMissing))
 	t.traceExternalCause(f, a)
 	t.traceDependencies(f, a)
-	t.core.SetCause(f, explain.KeyOf("project/"+f.Project, problemcode.VersionBroken))
+	t.core.SetCause(f, explain.KeyOf("project/"+f.Project, appproblem.VersionBroken))
 }
 
 func (t tracer) traceApp(f *explain.Finding, a *model.App) {
-	if f.Code == problemcode.AppUnhealthy {
+	if f.Code == appproblem.AppUnhealthy {
 		t.traceReplicas(f, a)
 	}
 	t.traceExternalCause(f, a)

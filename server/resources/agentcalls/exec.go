@@ -9,7 +9,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/confine"
 )
 
 // Exec has the agent of an instance's node run a command in the instance and connect its streams to the session that
@@ -92,7 +91,7 @@ func (r *Area) openSession(
 ) (model.NodeUID, error) {
 	i, err := sessionInstance(r.ViewFor(ctx), id, request)
 	if err == nil && request.Port == 0 {
-		err = r.CheckDeployer(ctx, func(k *confine.Key, v View) error { return k.CheckInstance(v, i) })
+		err = r.CheckDeployer(ctx, func(k base.Deployer, v View) error { return k.CheckInstance(v, i) })
 	}
 	if err != nil {
 		return "", err

@@ -14,7 +14,6 @@ import (
 	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/confine"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 )
@@ -115,7 +114,7 @@ func (r *Area) checkPull(ctx context.Context, in model.PullImageInput) (ref imag
 		return ref, "", model.InvalidField("reference", "%s names no registry, and the server has no "+
 			"--default-registry; put the registry before it, as in %s", ref, ref.In(imageref.DockerHub))
 	}
-	err = r.CheckDeployer(ctx, func(k *confine.Key, v View) error { return k.CheckPull(v, ref, in.Name) })
+	err = r.CheckDeployer(ctx, func(k base.Deployer, v View) error { return k.CheckPull(v, ref, in.Name) })
 	return ref, cmp.Or(in.Name, state.PulledName(ref, r.Opts.DefaultRegistry)), err
 }
 

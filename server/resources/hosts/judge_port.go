@@ -30,13 +30,13 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 		replacesGuards := wasGuarded && !site.isGuarded(after, m.Target) // or it is a bypass
 		switch {
 		case wasNarrowed, replacesGuards:
-			found = append(found, base.Finding{Warning: site.warnOfWiderPort(m), App: id})
+			found = append(found, base.Finding{Warning: site.warnOfWiderPort(m), Owner: id})
 		case m.Address == "" && site.owner.app != nil:
 			public = append(public, m)
 		}
 	}
 	if public != nil {
-		found = append(found, base.Finding{Warning: warnOfPublicPorts(site.owner, public), App: id})
+		found = append(found, base.Finding{Warning: warnOfPublicPorts(site.owner, public), Owner: id})
 	}
 	return found
 }

@@ -73,8 +73,8 @@ func (r *Area) Allow(ctx context.Context, in model.AllowProjectInput) (*model.Pr
 		if err := requireProject(v, p.Name); err != nil {
 			return err
 		}
-		p.Allowed = append([]string{}, normalized(slices.Concat(p.Allowed, maskNetworks(in.Add)))...)
-		for _, caller := range normalized(maskNetworks(in.Remove)) {
+		p.Allowed = append([]string{}, state.NormalizeNames(slices.Concat(p.Allowed, maskNetworks(in.Add)))...)
+		for _, caller := range state.NormalizeNames(maskNetworks(in.Remove)) {
 			k := slices.Index(p.Allowed, caller)
 			if k < 0 {
 				return model.Errorf(model.NotFound, "%s is not in the list of %s: see muster project show %[2]s",

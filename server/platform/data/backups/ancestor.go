@@ -38,7 +38,7 @@ func (r *Area) Symptoms() []state.Symptom {
 // surveyPlace fixes the fork of a restored server, and measures the leftovers.
 func (r *Area) surveyPlace(ctx context.Context) time.Duration {
 	v, now, last := r.View(), r.Opts.Now(), r.ancestry.Load()
-	found := &ancestry{place: destinationOf(r.Core), epoch: v.Meta().Epoch, next: now.Add(surveyEvery)}
+	found := &ancestry{place: r.presentPlace(), epoch: v.Meta().Epoch, next: now.Add(surveyEvery)}
 	requested := r.surveyDue.Swap(false)
 	if last != nil && found.place != nil && r.surveyedAt != v.Head().Revision {
 		r.surveyedAt = v.Head().Revision
@@ -48,7 +48,7 @@ func (r *Area) surveyPlace(ctx context.Context) time.Duration {
 	if requested || !isOfThisPlace || now.After(last.next) {
 		var err error
 		found.removed = removedVolumes(v)
-		if found.notice, err = askDestination(ctx, r.Core, surveyTimeout, r.adoptPlace); err != nil {
+		if found.notice, err = r.askDestination(ctx, surveyTimeout, r.adoptPlace); err != nil {
 			found.next = now.Add(rescanRetry) // the jobs that need the place report its fault
 		}
 		r.ancestry.Store(found)
@@ -97,6 +97,6 @@ func (r Jobs) PassedOverWarnings(ctx context.Context, jobs []*model.VolumeJob) [
 		}
 		return warnings, nil
 	}
-	warnings, _ := askDestination(ctx, r.Core, listingTimeout/4, find) // the jobs report a place that cannot be read
+	warnings, _ := r.askDestination(ctx, listingTimeout/4, find) // the jobs report a place that cannot be read
 	return warnings
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/core/heartbeats"
+	"github.com/muster-cloud/muster/server/platform"
 	"github.com/muster-cloud/muster/server/platform/data/moves"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
@@ -26,6 +27,7 @@ type (
 // concurrent use.
 type Area struct {
 	*base.Core
+	deps       *platform.Deps
 	pace       schedulePace
 	heartbeats *heartbeats.Area
 	fleet      *fleet.Area
@@ -57,8 +59,8 @@ type Areas struct {
 }
 
 // New returns the area, which needs Connect before its use. It starts nothing.
-func New(c *base.Core, uses Areas) *Area {
-	r := &Area{Core: c, heartbeats: uses.Heartbeats, fleet: uses.Fleet}
+func New(c *base.Core, deps *platform.Deps, uses Areas) *Area {
+	r := &Area{Core: c, deps: deps, heartbeats: uses.Heartbeats, fleet: uses.Fleet}
 	r.jobs = Jobs{r}
 	return r
 }

@@ -17,9 +17,9 @@ import (
 // listingTimeout limits the listings at the destination that one request needs.
 const listingTimeout = 20 * time.Second
 
-// destinationOf returns the destination for the backups of volumes, or nil.
-func destinationOf(c *base.Core) *place.Place {
-	if holder, ok := c.VolumeTarget.(place.Holder); ok {
+// presentPlace returns the destination for the backups of volumes, or nil.
+func (r *Area) presentPlace() *place.Place {
+	if holder, ok := r.deps.VolumeTarget.(place.Holder); ok {
 		return holder.Place()
 	}
 	return nil
@@ -74,10 +74,10 @@ func (p destination) directory(line string) string {
 
 // askDestination returns the result of ask, or zero if there is no destination. It does not wait for ask beyond the
 // limit, because a mount that hangs cannot be interrupted.
-func askDestination[T any](
-	ctx context.Context, c *base.Core, limit time.Duration, ask func(context.Context, destination) (T, error),
+func (r *Area) askDestination[T any](
+	ctx context.Context, limit time.Duration, ask func(context.Context, destination) (T, error),
 ) (none T, _ error) {
-	at := destinationOf(c)
+	at := r.presentPlace()
 	if at == nil {
 		return none, nil
 	}
@@ -87,7 +87,7 @@ func askDestination[T any](
 	done := make(chan error, 1)
 	go func() {
 		var all []place.Line
-		own, err := at.Find(ctx, describeServer(c))
+		own, err := at.Find(ctx, describeServer(r.Core))
 		if err == nil {
 			all, err = at.Lines(ctx)
 		}
@@ -99,13 +99,13 @@ func askDestination[T any](
 	select {
 	case err := <-done:
 		if model.CodeOf(err) == model.Unavailable && !errors.Is(ctx.Err(), context.Canceled) {
-			at.NoteFault(err, c.Opts.Now())
+			at.NoteFault(err, r.Opts.Now())
 		}
 		return answer, err
 	case <-ctx.Done():
 		err := model.Errorf(model.Unavailable, "%s does not answer: %w", at, ctx.Err())
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			at.NoteFault(err, c.Opts.Now())
+			at.NoteFault(err, r.Opts.Now())
 		}
 		return none, err
 	}
@@ -117,7 +117,7 @@ func (r *Area) ReadPlace(ctx context.Context) (*model.VolumeBackupPlace, error) 
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, err
 	}
-	lines, err := askDestination(ctx, r.Core, listingTimeout, describeHistories)
+	lines, err := r.askDestination(ctx, listingTimeout, describeHistories)
 	if err != nil {
 		return nil, model.Errorf(model.Conflict, "%v", err) // clients would repeat the request after UNAVAILABLE
 	}
@@ -151,13 +151,13 @@ const warnPlaceUnread = "BACKUPS_NOT_SEARCHED"
 
 // CheckNewVolumes refuses to create volumes of which only another cluster has backups: this one is probably meant to
 // replace it. A destination that is away blocks no deployment, and only causes a warning.
-func CheckNewVolumes(ctx context.Context, c *base.Core, names []string) ([]model.Warning, error) {
-	v := c.View()
+func (r *Area) CheckNewVolumes(ctx context.Context, names []string) ([]model.Warning, error) {
+	v := r.View()
 	names = slices.DeleteFunc(base.Sorted(names), func(name string) bool { return volumes.Exists(v, name) })
 	if len(names) == 0 {
 		return nil, nil
 	}
-	taken, err := askDestination(ctx, c, listingTimeout/4,
+	taken, err := r.askDestination(ctx, listingTimeout/4,
 		func(ctx context.Context, p destination) (taken []string, _ error) {
 			for _, name := range names {
 				sources, err := p.sources(ctx, name)

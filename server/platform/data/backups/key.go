@@ -93,7 +93,7 @@ func (r Jobs) CheckTarget() error {
 	switch {
 	case r.changesPlace.Load():
 		return model.Errorf(model.Unavailable, "the destination for volume backups is being changed: try again")
-	case !r.HasVolumeTarget && r.describeTarget().Place == "":
+	case !r.deps.HasVolumeTarget && r.describeTarget().Place == "":
 		return model.Errorf(model.Conflict, "the server has no destination for volume backups: run muster backup setup "+
 			"DESTINATION, or start it with --volume-backup-to DIRECTORY or s3://BUCKET/PREFIX")
 	case r.volumeKey.get() == "":

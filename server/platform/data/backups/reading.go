@@ -50,11 +50,11 @@ func (r *Area) readPlaceDaily(ctx context.Context) time.Duration {
 		r.nextReading = now.Add(readingRetry)
 	}
 	isTime := IsDue(&before.ReadAt, day, now) && !now.Before(r.nextReading)
-	if !isTime || base.IsDrill(v) || destinationOf(r.Core) == nil {
+	if !isTime || base.IsDrill(v) || r.presentPlace() == nil {
 		return delay.Aligned(time.Minute)
 	}
 	r.nextReading = now.Add(readingRetry)
-	found, err := askDestination(ctx, r.Core, readingTimeout,
+	found, err := r.askDestination(ctx, readingTimeout,
 		func(ctx context.Context, p destination) (reading, error) {
 			return r.readPart(ctx, p, before.ReadUpTo)
 		})

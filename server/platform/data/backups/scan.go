@@ -42,7 +42,7 @@ func (r *Area) orderScan(ctx context.Context, name string, sources []place.Sourc
 
 // findSources returns where a volume has backups. If the place cannot be read, the scan reports that.
 func (r *Area) findSources(ctx context.Context, name string) []place.Source {
-	sources, _ := askDestination(ctx, r.Core, listingTimeout,
+	sources, _ := r.askDestination(ctx, listingTimeout,
 		func(ctx context.Context, p destination) ([]place.Source, error) {
 			sources, err := p.sources(ctx, name)
 			if len(sources) > 0 && sources[0].Line != p.own.ID { // a backup may create that repository before the scan runs

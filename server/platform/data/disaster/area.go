@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
+	"github.com/muster-cloud/muster/server/platform"
 	"github.com/muster-cloud/muster/server/platform/data/backups"
 	"github.com/muster-cloud/muster/server/platform/data/restores"
 )
@@ -37,6 +38,7 @@ type fileChecker interface {
 // Area schedules the server's own backups, and recovers a cluster from them. Its methods are safe for concurrent use.
 type Area struct {
 	core     *base.Core
+	deps     *platform.Deps
 	fleet    *fleet.Area
 	backups  *backups.Area
 	restores *restores.Area
@@ -50,9 +52,10 @@ type Area struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *base.Core, f *fleet.Area, b *backups.Area, recoveries *restores.Area) *Area {
+func New(c *base.Core, deps *platform.Deps, f *fleet.Area, b *backups.Area, recoveries *restores.Area) *Area {
 	r := &Area{
 		core:     c,
+		deps:     deps,
 		fleet:    f,
 		backups:  b,
 		restores: recoveries,
@@ -91,10 +94,10 @@ func (r *Area) runBackupPass(ctx context.Context) time.Duration {
 
 // place returns where volumes are backed up, or "".
 func (r *Area) place() string {
-	if r.core.VolumeTarget == nil {
+	if r.deps.VolumeTarget == nil {
 		return ""
 	}
-	return r.core.VolumeTarget.Describe().Place
+	return r.deps.VolumeTarget.Describe().Place
 }
 
 func (r *Area) isSetUp(v View) bool { return r.server() != nil && r.place() != "" && backups.Daily(v) }

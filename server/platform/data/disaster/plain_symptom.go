@@ -2,8 +2,8 @@ package disaster
 
 import (
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/platform/appproblem"
 )
 
 // seriesWriter is a server that writes the series of backups of --backup-to.
@@ -22,7 +22,7 @@ func (r *Area) plainSeriesSymptoms() []state.Symptom {
 		return nil
 	}
 	notice := state.Symptom{
-		Code:     problemcode.BackupsNotEncrypted,
+		Code:     appproblem.BackupsNotEncrypted,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
 		Notice:   true,

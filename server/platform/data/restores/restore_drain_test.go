@@ -16,8 +16,8 @@ func TestRestore_CancelsADrain(t *testing.T) {
 	w := fixture.Open(t, fixture.Setup{Dir: dir})
 	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
 	w.Launch(t, fixture.Launch(model.Nano))
-	a.Fetches(t, w)
-	a.Reports(t, w)
+	a.Fetches(t, w.Server)
+	a.Reports(t, w.Server)
 	if _, _, err := w.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "a", Deadline: new(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
 	dir := t.TempDir()
 	w := fixture.Open(t, fixture.Setup{Dir: dir})
 	a, b := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}, &fixture.AgentMemory{Node: w.Join(t, "b", 4, 4096)}
-	b.Fetches(t, w)
+	b.Fetches(t, w.Server)
 	waiting := map[string]*model.Instance{}
 	for _, node := range []string{"a", "b"} {
 		in := fixture.Launch(model.Nano)
@@ -52,9 +52,9 @@ func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
 		t.Errorf("once started it is %+v, %v", next, err)
 	}
 
-	b.Reports(t, w)
+	b.Reports(t, w.Server)
 	fixture.WantStatus(t, w, waiting["b"].ID, model.Provisioning)
-	b.Fetches(t, w)
-	b.Reports(t, w)
+	b.Fetches(t, w.Server)
+	b.Reports(t, w.Server)
 	fixture.WantStatus(t, w, waiting["b"].ID, model.Running)
 }

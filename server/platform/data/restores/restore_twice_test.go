@@ -13,7 +13,7 @@ func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
 	dir := t.TempDir()
 	w := fixture.Open(t, fixture.Setup{Dir: dir})
 	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
-	a.Fetches(t, w)
+	a.Fetches(t, w.Server)
 	w.Stop()
 	putBack := fixture.Snapshot(t, dir)
 
@@ -23,7 +23,7 @@ func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
 			t.Fatal(err)
 		}
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		a.Reports(t, w)
+		a.Reports(t, w.Server)
 		// Nodes never see the ids of keys, so only the count in the label can keep these apart.
 		if k, _ := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer}); k.ID != want {
 			t.Errorf("the key is %s, want %s", k.ID, want)
@@ -32,11 +32,11 @@ func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
 		w.Stop()
 
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
-		a.Reports(t, w) // still with the label of the previous restore
+		a.Reports(t, w.Server) // still with the label of the previous restore
 		if w.Insight.ServerInfo().Epoch != epoch {
 			t.Errorf("after %s, a restart began another epoch", want)
 		}
-		a.Fetches(t, w)
+		a.Fetches(t, w.Server)
 		w.Stop()
 	}
 }

@@ -95,7 +95,7 @@ func (r *Area) Try(ctx context.Context, t *Target) (*model.ProjectPlan, error) {
 			}
 		}
 	}
-	warnings, err := backups.CheckNewVolumes(ctx, r.core, names)
+	warnings, err := r.uses.Backups.CheckNewVolumes(ctx, names)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ const (
 // be counted is nil.
 func (t *trial) countRows(ctx context.Context, known ...string) (map[string]comparison.Server, error) {
 	servers, v := map[string]comparison.Server{}, t.core.View()
-	if t.core.RunCommand == nil {
+	if t.deps.RunCommand == nil {
 		t.judge.Omit("the rows of databases")
 		return servers, nil
 	}
@@ -122,7 +122,7 @@ func (t *trial) countOnce(ctx context.Context, app string) (server comparison.Se
 	}
 	timed, cancel := context.WithTimeout(agentcalls.AsProbe(ctx), countTime)
 	defer cancel()
-	_, output, err := t.core.RunCommand(timed, s.ID, comparison.CountCommand())
+	_, output, err := t.deps.RunCommand(timed, s.ID, comparison.CountCommand())
 	isLate := timed.Err() != nil && ctx.Err() == nil
 	if err != nil && !isLate && !isRefusal(err) {
 		return nil, false, err

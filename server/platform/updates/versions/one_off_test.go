@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -67,13 +66,6 @@ func TestOneOff_NeedsRoom(t *testing.T) {
 	launchOneOff(f)
 	_, _, err := f.Apps.LaunchOneOff(fixture.Ctx, "web")
 	fixture.WantCode(t, err, model.NoCapacity)
-}
-
-func TestForward_NeedsANewAgent(t *testing.T) {
-	t.Parallel()
-	w, _, i, _ := fixture.OpenWithLogs(t, registry.Options{})
-	_, err := w.AgentCalls.Forward(fixture.Ctx, i.ID, model.ExecRequest{Session: "s", Port: 80})
-	fixture.WantText(t, err, "lacks the feature app-sessions")
 }
 
 func TestNames_AProjectSelectsAmongReplicas(t *testing.T) {

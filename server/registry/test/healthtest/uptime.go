@@ -1,9 +1,6 @@
 package healthtest
 
 import (
-	"context"
-	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -71,51 +68,6 @@ func (s *UptimeSite) FailFor(outage time.Duration) {
 	s.Advance(outage)
 	s.ReportDatabase(1, model.CheckOK)
 	s.Advance(time.Second)
-}
-
-func GroupsOf(t testing.TB, caller context.Context, server *fixture.Server, filter model.ServiceGroupFilter) []*model.ServiceGroup {
-	t.Helper()
-	found, err := server.Insight.ServiceGroups(caller, &filter, model.PageInput{First: new(100)}, false)
-	fixture.NoError(t, err)
-	wantSameUncounted(t, caller, server, filter, found.Edges)
-	return found.Nodes()
-}
-
-// wantSameUncounted reads the groups again in uncounted pages of one.
-func wantSameUncounted(
-	t testing.TB, caller context.Context, server *fixture.Server, filter model.ServiceGroupFilter,
-	want []*model.ServiceGroupEdge,
-) {
-	t.Helper()
-	describe := func(edges []*model.ServiceGroupEdge) (lines []string) {
-		for _, edge := range edges {
-			group := edge.Node
-			lines = append(lines, fmt.Sprint(edge.Cursor, group.GroupKey, group.Severity, group.Counts, group.Removed))
-		}
-		return lines
-	}
-	var got []*model.ServiceGroupEdge
-	page := model.PageInput{First: new(1)}
-	for hasMore := true; hasMore; {
-		found, err := server.Insight.UncountedServiceGroups(caller, &filter, page)
-		fixture.NoError(t, err)
-		got = append(got, found.Edges...)
-		page.After, hasMore = found.PageInfo.EndCursor, found.PageInfo.HasNextPage
-	}
-	if !slices.Equal(describe(got), describe(want)) {
-		t.Errorf("uncounted groups = %q, want %q", describe(got), describe(want))
-	}
-}
-
-func UptimeOf(t testing.TB, server *fixture.Server, name string) *model.Uptime {
-	t.Helper()
-	groups := GroupsOf(t, fixture.Ctx, server, model.ServiceGroupFilter{Name: &name, WithRemoved: true})
-	if len(groups) != 1 {
-		t.Fatalf("%d groups are named %s, want 1", len(groups), name)
-	}
-	uptime, err := groups[0].Uptime(fixture.Ctx, 90)
-	fixture.NoError(t, err)
-	return uptime
 }
 
 func OpenDatabase(t testing.TB, dir string) *store.Store {

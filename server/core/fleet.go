@@ -1,0 +1,35 @@
+package core
+
+import "github.com/muster-cloud/muster/model"
+
+// Instance returns the instance, or nil when there is none.
+func (s Seen) Instance(id model.InstanceID) *model.Instance {
+	return s.view().Instance(id)
+}
+
+// Instances returns a page of the instances in order of their number.
+func (s Seen) Instances(f *model.InstanceFilter, page model.PageInput) (*model.InstanceConnection, error) {
+	return s.r.Insight.Instances(s.scope, f, page)
+}
+
+// Node returns the live node of that id or uid, or nil when there is none.
+func (s Seen) Node(id string) *model.Node { return s.view().LiveNode(id) }
+
+// ListedNode is Node, but also returns a pruned node that Nodes lists.
+func (s Seen) ListedNode(id string) *model.Node { return s.view().ListedNode(id) }
+
+// Nodes returns a page of the nodes in order of their id.
+func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
+	return s.r.Insight.Nodes(s.scope, f, page)
+}
+
+// PendingBecause returns why each node refuses a waiting instance now, in order of the nodes' ids and limited to
+// `first` nodes in the caller's scope.
+func (s Seen) PendingBecause(i *model.Instance, first *int) ([]*model.Refusal, error) {
+	return s.r.Fleet.PendingBecause(s.scope, i, first)
+}
+
+// FindInstance returns the instance with an id or name, or nil when there is none.
+func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
+	return s.r.Core.FindInstance(s.scope, idOrName)
+}

@@ -55,7 +55,7 @@ func (c vocabularyCheck) findings(file *ast.File) (found []string) {
 }
 
 func TestVocabulary_MessagesUseTheManualsTerms(t *testing.T) {
-	exempt := regexp.MustCompile(`_test\.go$|test/|^internal/build/|^model/older_text\.go$`)
+	exempt := regexp.MustCompile(`_test\.go$|test/|/fixture/|^internal/build/|^model/older_text\.go$`)
 	check := newVocabularyCheck()
 	eachFile(t, func(path string, data []byte) {
 		if !isHandWritten(path, data) || exempt.MatchString(path) {

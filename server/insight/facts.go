@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appclaims"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/insight/operations"
 	"github.com/muster-cloud/muster/server/platform/apps"
@@ -16,6 +14,8 @@ import (
 	"github.com/muster-cloud/muster/server/platform/updates/undo"
 	"github.com/muster-cloud/muster/server/platform/updates/verdicts"
 	"github.com/muster-cloud/muster/server/platform/updates/versions"
+	"github.com/muster-cloud/muster/server/resources/appclaims"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )

@@ -9,7 +9,7 @@ import (
 )
 
 // platformTables are the packages with the tables and the operations of the platform.
-var platformTables = []string{"server/base/appstate", "server/base/appclaims"}
+var platformTables = []string{"server/resources/appstate", "server/resources/appclaims"}
 
 // eachImport calls visit with each import of each Go file in some packages.
 func eachImport(t *testing.T, packages []string, visit func(file, imported string)) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // harms runs the judges of risks on every commit. The server runs them only on requests, and only if it expects that a

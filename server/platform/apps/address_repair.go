@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/traffic"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // addressRetry is the interval at which apps without an address look for one.

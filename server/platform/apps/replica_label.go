@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // labelReplicas gives the labels of their releases to the replicas that lack them, because an earlier version of muster

@@ -5,8 +5,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // UnconfinedNotices returns a notice for each app whose replicas have SYS_ADMIN over their nodes only because the app is

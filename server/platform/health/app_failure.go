@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/health/appeffects"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 	"github.com/muster-cloud/muster/server/resources/newerdata"
 )
 

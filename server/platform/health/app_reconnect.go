@@ -7,11 +7,11 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/health/appeffects"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // noticeDelay is the time within which the failure of an app becomes a problem. A database that has only restarted is

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // A service group is the replicas of one app, or the external services of one name. Its id is "app/PROJECT/NAME" or

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // explainOperations adds operations that are under way, with what they wait for and how to cancel them.

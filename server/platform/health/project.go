@@ -7,9 +7,9 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/health/appeffects"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 	"github.com/muster-cloud/muster/server/resources/newerdata"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // ProjectVerdict judges a project as Project does, but with the problems of the last pass. It adds the main reason.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // If only the agent of a node has failed, its apps keep serving. A recovery on another node would then run the app

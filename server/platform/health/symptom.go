@@ -3,11 +3,11 @@ package health
 import (
 	"slices"
 
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // explainSymptom adds what the data and the dependencies of apps say about a domain that fails, or a broken version.

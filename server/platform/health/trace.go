@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/appproblem"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // tracer finds the causes of the problems of apps, their domains, and jobs.

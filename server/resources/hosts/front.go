@@ -9,7 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // maxFronts limits the domains of an app whose front pages are requested, and also its forwarded ports.

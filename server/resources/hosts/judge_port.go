@@ -8,7 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // judgePorts finds the ports of an owner that more machines can reach. That is a risk if somebody had narrowed or

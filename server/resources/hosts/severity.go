@@ -2,8 +2,8 @@ package hosts
 
 import (
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // severityOfDomain judges the state of a domain together with its owner, which is an app or an instance. A domain that

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 	"github.com/muster-cloud/muster/server/resources/order"
 )
 

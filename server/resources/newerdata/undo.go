@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // UndoRemedyOfApp returns the way back from an update that may have migrated the data of an app in the project p.

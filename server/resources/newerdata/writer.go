@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // Describe says that new code of an update which has not succeeded may have changed the data of an app, and returns

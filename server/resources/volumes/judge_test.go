@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // riskNames returns the risks for which a request was refused, or the text of any other error.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // VerifyCopies returns CONFLICT if changes let a copy affect anything outside of it, or make something outside depend on

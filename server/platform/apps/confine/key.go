@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster/internal/protocol/grant"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // View is the state that is judged, without a scope.

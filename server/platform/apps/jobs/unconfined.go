@@ -3,8 +3,8 @@ package jobs
 import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // UnconfinedNotices returns a notice for each job whose runs have SYS_ADMIN over their nodes only because the job is

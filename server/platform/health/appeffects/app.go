@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/effects"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // RestartApp describes restartApp. Without a surge, as for an app with volumes, a replica stops before its replacement

@@ -10,9 +10,9 @@ import (
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/feedname"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // Index finds the uses in one view, whatever its scope. It reads the external services once, when it first needs them,

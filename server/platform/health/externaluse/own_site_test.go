@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appclaims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
+	"github.com/muster-cloud/muster/server/resources/appclaims"
 )
 
 func object(kind model.ChangeKind, key string, body any, sealed string) *model.Object {

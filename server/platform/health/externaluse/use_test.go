@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appclaims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/health/externaluse"
+	"github.com/muster-cloud/muster/server/resources/appclaims"
 )
 
 func external(name, address string, port int) *model.Service {

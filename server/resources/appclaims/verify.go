@@ -2,9 +2,9 @@ package appclaims
 
 import (
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // Verifier returns the check for the commit of a request, or nil while no operation could be disturbed. Requests ask

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 func findRehearsals(v View, near claims.Subject) (found []*claims.Operation) {

@@ -2,9 +2,9 @@
 package appclaims
 
 import (
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // View is the state from which claims are derived.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 func findMoves(v View, _ claims.Subject) (found []*claims.Operation) {

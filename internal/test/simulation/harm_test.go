@@ -9,7 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/appstate"
+	"github.com/muster-cloud/muster/server/resources/appstate"
 )
 
 // harms runs the judges of risks on every commit. The server runs them only on requests, and only if it expects that a
@@ -85,7 +85,7 @@ func (c *cluster) judgeLastCommit() {
 		return
 	}
 	for _, f := range commit.server.Judge(base.Comparison{Before: commit.before, After: after, Changes: commit.batch.Changes}) {
-		project := base.ValueOrZero(appstate.App(after, f.App)).Project
+		project := base.ValueOrZero(appstate.App(after, f.Owner)).Project
 		accepts := func(a *acceptance) bool {
 			isForProject := a.project == "" || strings.EqualFold(a.project, project)
 			return isForProject && f.IsAcknowledged([]string{a.risk})

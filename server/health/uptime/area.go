@@ -34,9 +34,9 @@ type Area struct {
 	ledger *ledger // nil until it is loaded
 
 	// Only Run uses these.
-	downApps map[model.GroupKey]bool
-	markedAt second
-	passedAt time.Time // by the monotonic clock, in whole seconds since the first pass
+	downOwners map[model.GroupKey]bool
+	markedAt   second
+	passedAt   time.Time // by the monotonic clock, in whole seconds since the first pass
 }
 
 // Pass is the result of a pass of package problems.
@@ -54,10 +54,10 @@ func NewPass() Pass { return Pass{Groups: map[model.GroupKey]bool{}} }
 // New returns the area. It starts nothing. explainer returns one for the whole, newest state.
 func New(c *base.Core, explainer func() explain.Explainer) *Area {
 	return &Area{
-		core:      c,
-		explainer: explainer,
-		wake:      make(chan struct{}, 1),
-		downApps:  map[model.GroupKey]bool{},
+		core:       c,
+		explainer:  explainer,
+		wake:       make(chan struct{}, 1),
+		downOwners: map[model.GroupKey]bool{},
 	}
 }
 
@@ -179,16 +179,16 @@ func (r *Area) markLastPass(ctx context.Context) {
 // its apps, since their creation: an earlier app with the name, and other services with the name of one that it sees,
 // may be foreign.
 func (r *Area) Report(ctx context.Context, v state.View, key model.GroupKey, days int) (*model.Uptime, error) {
-	if key.Kind == model.KindApp && explain.IsOneShot(explain.AppOfGroup(v, key)) {
+	owner := explain.OwnerOfGroup(v, key)
+	if owner != nil && owner.IsOneShot {
 		return nil, nil
 	}
 	var hiddenUntil second
 	if !v.Scope.All() {
-		app := explain.AppOfGroup(v, key)
-		if app == nil || key.Kind != model.KindApp {
+		if owner == nil {
 			return nil, nil
 		}
-		hiddenUntil = second(app.CreatedAt.Unix())
+		hiddenUntil = second(owner.CreatedAt.Unix())
 	}
 	var report *model.Uptime
 	err := r.withLedger(ctx, func(l *ledger) { report = l.report(key, days, hiddenUntil) })

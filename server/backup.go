@@ -2,12 +2,16 @@ package server
 
 import (
 	"context"
+	"maps"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/backups"
+	"github.com/muster-cloud/muster/server/internal/datadir"
+	"github.com/muster-cloud/muster/server/internal/ha/sharedtargets"
 	"github.com/muster-cloud/muster/server/store/restore"
 )
 
@@ -101,4 +105,42 @@ func (t *leaderTerm) openBackups(ctx context.Context) (err error) {
 		Repositories: t.repositories,
 	})
 	return err
+}
+
+// adoptBackups hands over the backups that root has written, if the data belongs to another user.
+func (s *Server) adoptBackups() error {
+	t := s.current.Load()
+	if t == nil || s.drill {
+		return nil
+	}
+	return datadir.AdoptBackups(s.options.DataDir, t.backups.Destination.Describe().Place)
+}
+
+// backupTargets returns the places of backups that are set, by flag.
+func (o Options) backupTargets() map[string]string {
+	places := map[string]string{"backup-to": o.Backup.To, "volume-backup-to": o.VolumeBackupTo}
+	maps.DeleteFunc(places, func(_, place string) bool { return place == "" })
+	return places
+}
+
+// newTargetTester returns the part that tests whether all servers share the backup destinations.
+func (t *leaderTerm) newTargetTester() *sharedtargets.Tester {
+	return &sharedtargets.Tester{
+		Membership:      t.membership,
+		Cluster:         t.cluster,
+		IsDrill:         t.drill,
+		Places:          t.options.backupTargets(),
+		RetryAfter:      t.filesEvery() / 3,
+		VolumeDirectory: t.storedVolumeDirectory,
+		Report:          t.members.SetBackupProblems,
+	}
+}
+
+// storedVolumeDirectory returns the directory that was set through the API in place of --volume-backup-to, or "". The
+// URL of a bucket names the same place on every server.
+func (t *leaderTerm) storedVolumeDirectory() string {
+	if to := t.backups.Destination.Describe(); !to.ByFlag && filepath.IsAbs(to.Place) {
+		return to.Place
+	}
+	return ""
 }

@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"path/filepath"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/internal/image/scrub"
+	"github.com/muster-cloud/muster/internal/protocol/takeover"
 	"github.com/muster-cloud/muster/internal/volume/upload"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/respond"
 	"github.com/muster-cloud/muster/server/internal/transfer"
 	"github.com/muster-cloud/muster/server/store/images"
 )
@@ -57,14 +60,14 @@ func (t *leaderTerm) newFiles() *transfer.Files {
 			Log:        t.log,
 			IsStopping: t.stopping.Load,
 			MarkError:  t.transferError,
-			WriteError: writeErrorStatus,
+			WriteError: respond.ErrorStatus,
 		},
 		Storage:         t.storage,
 		Lost:            &transfer.LostFiles{Folders: t.storage.Folders},
 		DefaultRegistry: t.options.defaultRegistry(),
 		EnsureSecret:    t.store.EnsureSecret,
 		Needed:          t.neededFiles,
-		Replicate:       t.members.replicateFiles,
+		Replicate:       t.members.ReplicateFiles,
 		FetchMissing:    t.fetchMissingFiles,
 	}
 }
@@ -86,8 +89,8 @@ func (s *Server) neededFiles() scrub.Needs {
 
 // fetchMissingFiles returns when this server has all needed files of which another has an intact copy.
 func (t *leaderTerm) fetchMissingFiles(ctx context.Context) {
-	if g := t.group.Load(); g != nil {
-		t.members.awaitFiles(ctx)
+	if g := t.membership.Group(); g != nil {
+		t.members.AwaitFiles(ctx)
 		g.Repair(ctx, t.neededFiles())
 	}
 }
@@ -98,4 +101,19 @@ type architectures struct{ s *Server }
 // Architectures returns those of the cluster's nodes.
 func (a architectures) Architectures() []string {
 	return a.s.current.Load().registry.Catalog.Architectures()
+}
+
+// transferError lets a client tell from the error of a transfer whether the next leader may accept it.
+func (t *leaderTerm) transferError(e *model.Error) *model.Error {
+	switch leads := t.leading() == t; {
+	case t.membership.Group() == nil:
+	case !leads && e.Code == model.Internal:
+		return model.Errorf(model.Unavailable, "this server is no longer the leader: try again")
+	case leads && e.Code == model.Unavailable:
+		marked := *e
+		marked.Details = map[string]any{takeover.ByLeaderDetail: true}
+		maps.Copy(marked.Details, e.Details)
+		return &marked
+	}
+	return e
 }

@@ -1,13 +1,11 @@
 package server
 
 import (
-	"net/http"
-
 	"github.com/99designs/gqlgen/graphql"
 
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
-	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/listener"
 )
 
 // graphql creates the GraphQL handler. It also refuses requests from web pages of other origins.
@@ -15,7 +13,7 @@ func (t *leaderTerm) graphql() *transport.Handler {
 	return transport.New(graph.NewSchema(t.registry), t.hub, transport.Options{
 		Logger:          t.log,
 		Version:         t.options.Version,
-		Authenticate:    t.auth.authenticate,
+		Authenticate:    t.auth.Authenticate,
 		Authorize:       graph.Authorize(t.registry),
 		Admitted:        t.registry.Access.Admitted,
 		Ready:           t.registry.Leading,
@@ -23,23 +21,11 @@ func (t *leaderTerm) graphql() *transport.Handler {
 		AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(t.registry)},
 		Shortcuts:       graph.Shortcuts(t.registry),
 		PositionOf:      graph.PositionOf,
-		ConnOf:          connOf,
+		ConnOf:          listener.ConnOf,
 		Limits:          t.options.Limits,
 		Descriptors:     t.options.OpenFiles.Subscribers(),
 		OperationTime:   t.options.OperationTime,
 		Ping:            t.options.ping(),
 		Silence:         2 * t.options.PingInterval,
 	})
-}
-
-// checkOrigins returns an error for invalid origins, on which the transport would panic.
-func checkOrigins(origins []string) error {
-	protection := http.NewCrossOriginProtection()
-	for _, origin := range origins {
-		if err := protection.AddTrustedOrigin(origin); err != nil {
-			return model.InvalidField("allowed-origins",
-				"%q is not an origin; write scheme and host such as https://ops.example", printable(origin))
-		}
-	}
-	return nil
 }

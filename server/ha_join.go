@@ -1,205 +1,54 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/keyfile"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/ha/grouprecord"
+	"github.com/muster-cloud/muster/server/internal/ha/join"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/respond"
 	"github.com/muster-cloud/muster/server/store"
 )
 
-// joinTimeout limits the attempts to join a cluster that does not answer.
-const joinTimeout = time.Minute
+// loadMember returns this server as a member of its group, after joining if it is to. It returns nil for a single
+// server.
+func (s *Server) loadMember(ctx context.Context) (*quorum.Member, *join.Answer, error) {
+	o := s.options
+	s.groups = grouprecord.Read(o.DataDir)
+	applicant := join.Applicant{
+		DataDir:       o.DataDir,
+		Target:        o.Several.Join,
+		Name:          o.Several.Name,
+		VoteOnly:      o.Several.VoteOnly,
+		Listening:     s.Addr(),
+		Advertised:    o.Several.advertised(s.port()),
+		Settings:      o.shared(),
+		Now:           o.Now,
+		Logger:        s.log,
+		HasData:       func() bool { return hasDatabase(o.DataDir) },
+		Lock:          func() (func(), error) { return store.Reserve(o.DataDir) },
+		CheckSettings: func() error { return o.checkSeveral("this server") },
+		CheckFeedPort: s.feedHost.CheckPort,
+	}
+	return applicant.LoadMember(ctx)
+}
 
-func exists(path ...string) bool {
-	_, err := os.Stat(filepath.Join(path...))
+func hasDatabase(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, store.FileName))
 	return err == nil
 }
 
-// membership returns the membership of this server, after joining if it is to. It returns nil for a single server.
-func (s *Server) membership(ctx context.Context) (*quorum.Member, *joinAnswer, error) {
-	o := s.options
-	s.groups = readGroupRecord(o.DataDir)
-	m, err := quorum.Load(o.DataDir)
-	hasData := exists(o.DataDir, store.FileName)
-	switch {
-	case err != nil || m.Joined():
-		return m, nil, err
-	case o.Several.Join == "" && o.Several.VoteOnly:
-		return nil, nil, model.InvalidField("vote-only", "it requires --join-server")
-	case o.Several.Join == "" && m != nil:
-		return nil, nil, model.Errorf(model.Conflict, "this server has begun to join a cluster: start it with "+
-			"--join-server again, or empty %s to start a new cluster", o.DataDir)
-	case o.Several.Join == "", hasData && m == nil && exists(o.DataDir, quorum.FormerDir):
-		return nil, nil, nil
-	}
-	to, err := s.joinTarget()
-	if err != nil {
-		return nil, nil, err
-	}
-	if hasData && m == nil {
-		return nil, nil, model.Errorf(model.Conflict, "%s has the data of a single server, which joining would "+
-			"replace: to keep it, start without --join-server; to join, move the directory away first", o.DataDir)
-	}
-	if err := s.feedHost.CheckPort(); err != nil {
-		return nil, nil, err
-	}
-	answer, err := s.join(ctx, to, m)
-	if err != nil {
-		return nil, nil, err
-	}
-	return answer.Member, answer, nil
-}
-
-// joinTarget parses and checks --join-server.
-func (s *Server) joinTarget() (auth.Join, error) {
-	to, err := auth.ParseJoin(s.options.Several.Join)
-	if known, ok := errors.AsType[*model.Error](err); ok {
-		return to, model.InvalidField("join-server", "%s", bytes.TrimPrefix([]byte(known.Message), []byte("join: ")))
-	}
-	if s.listensAt(to) {
-		return to, model.InvalidField("join-server", "%s is this server itself; start the first server without the "+
-			"flag, and give the others its address", to.Address())
-	}
-	if err := s.options.checkSeveral("this server"); err != nil {
-		return to, err
-	}
-	if to.Token.Pin.IsZero() {
-		return to, model.InvalidField("join-server", "the token is from a server without TLS; start that server with "+
-			"--listen 0.0.0.0:9000 and without --insecure, and create another token")
-	}
-	return to, nil
-}
-
-// listensAt reports whether an address is that of this server's own port.
-func (s *Server) listensAt(to auth.Join) bool {
-	own, err := netip.ParseAddrPort(s.Addr().String())
-	if err != nil || int(own.Port()) != to.Port {
-		return false
-	}
-	ips, _ := net.LookupIP(to.Host) // joining reports the error
-	return slices.ContainsFunc(ips, func(ip net.IP) bool {
-		here := ip.IsLoopback() || slices.Contains(addressesHere(), ip.String())
-		return ip.String() == own.Addr().Unmap().String() || own.Addr().IsUnspecified() && here
-	})
-}
-
-// join asks the cluster to add this server. It stores its id first, so that a repeated request is recognised.
-func (s *Server) join(ctx context.Context, to auth.Join, begun *quorum.Member) (*joinAnswer, error) {
-	o := s.options
-	free, err := store.Reserve(o.DataDir)
-	if err != nil {
-		return nil, err
-	}
-	defer free()
-	m := cmp.Or(begun, &quorum.Member{Peer: quorum.Peer{ID: quorum.NewID(o.Several.Name, o.Several.VoteOnly)}})
-	if err := m.Save(o.DataDir); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
-	defer cancel()
-	for first := true; ; first = false {
-		answer, err := s.askToJoin(ctx, to, m.ID)
-		switch {
-		case err == nil:
-			s.log.Info("this server has joined", "name", m.ID.Name(), "address", answer.Member.Address)
-			return answer, nil
-		case model.CodeOf(err) != model.Unavailable && !exists(o.DataDir, store.FileName):
-			return nil, errors.Join(err, os.RemoveAll(filepath.Join(o.DataDir, quorum.Dir)))
-		case model.CodeOf(err) != model.Unavailable:
-			return nil, err
-		case first:
-			s.log.Warn("this server has not joined yet; retrying", "err", err)
-		}
-		if !delay.Sleep(ctx, time.Second) {
-			return nil, err
-		}
-	}
-}
-
-// ownAddress returns the address at which a server reaches this one.
-func (s *Server) ownAddress(ctx context.Context, from string) (string, error) {
-	if at := s.options.Several.advertised(s.port()); at != "" {
-		return at, nil
-	}
-	if host, _, _ := net.SplitHostPort(s.Addr().String()); !isUnspecified(host) {
-		return s.Addr().String(), nil
-	}
-	route, err := new(net.Dialer).DialContext(ctx, "udp", from) // sends nothing
-	if err != nil {
-		return "", err
-	}
-	host, _, _ := net.SplitHostPort(route.LocalAddr().String())
-	return net.JoinHostPort(host, s.port()), route.Close()
-}
-
-func (s *Server) askToJoin(ctx context.Context, to auth.Join, id quorum.ID) (*joinAnswer, error) {
-	unreachable := func(err error) error {
-		if known, ok := errors.AsType[*model.Error](err); ok {
-			return model.Errorf(known.Code, "cannot trust the server at %s: %s", to.Address(), known.Message)
-		}
-		return model.Errorf(model.Unavailable,
-			"cannot reach the server at %s: %w; check the address, and that no firewall blocks its port",
-			to.Address(), err)
-	}
-	address, err := s.ownAddress(ctx, to.Address())
-	if err != nil {
-		return nil, unreachable(err)
-	}
-	o := s.options
-	body, _ := json.Marshal(joinRequest{quorum.Peer{ID: id, Address: address}, to.Address(), o.Now(), o.shared()})
-	url := "https://" + to.Address() + joinPath
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Authorization", "Bearer "+to.Token.Text())
-	pinned := auth.Party{Trust: func() auth.Trust { return auth.Trust{Pin: to.Token.Pin} }, Now: o.Now}
-	transport := &http.Transport{TLSClientConfig: pinned.CallServer(), DisableKeepAlives: true}
-	response, err := transport.RoundTrip(request)
-	if err != nil {
-		return nil, unreachable(err)
-	}
-	defer response.Body.Close()
-	return readJoinAnswer(response, to)
-}
-
-func readJoinAnswer(response *http.Response, to auth.Join) (*joinAnswer, error) {
-	var answer struct {
-		joinAnswer
-		Errors []struct {
-			Message    string
-			Extensions struct{ Code model.Code }
-		}
-	}
-	err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&answer)
-	switch {
-	case len(answer.Errors) > 0:
-		return nil, model.Errorf(answer.Errors[0].Extensions.Code, "cannot join: %s", answer.Errors[0].Message)
-	case err != nil || !answer.Member.Joined():
-		return nil, model.Errorf(model.Unavailable, "the server at %s answers %s", to.Address(), response.Status)
-	}
-	return &answer.joinAnswer, nil
-}
-
 // keepJoined stores what a new server needs before it has the database.
-func (s *Server) keepJoined(ctx context.Context, joined *joinAnswer) error {
+func (s *Server) keepJoined(ctx context.Context, joined *join.Answer) error {
 	ca, err := auth.DecodeCA([]byte(joined.Authority))
 	if err == nil {
 		err = s.authority.CreateFiles(ca, []byte(joined.Authority))
@@ -214,4 +63,88 @@ func (s *Server) keepJoined(ctx context.Context, joined *joinAnswer) error {
 		return fmt.Errorf("store the keys of the cluster: %w", err)
 	}
 	return nil
+}
+
+// admitServer adds a server to the cluster.
+func (t *leaderTerm) admitServer() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var request join.Request
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&request); err != nil {
+			respond.Error(w, model.Errorf(model.Invalid, "this route is for muster server --join-server: %w", err))
+			return
+		}
+		answer, err := t.admit(r.Context(), request)
+		if err != nil {
+			t.log.Warn("a server could not join", "from", r.RemoteAddr, "err", err)
+			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
+		}
+		respond.Result(w, answer, err)
+	})
+}
+
+func (t *leaderTerm) admit(ctx context.Context, r join.Request) (answer join.Answer, err error) {
+	if err := t.checkJoin(ctx, r); err != nil {
+		return answer, err
+	}
+	t.admitting.Lock()
+	defer t.admitting.Unlock()
+	g := t.membership.Group()
+	if g == nil {
+		if g, err = t.found(ctx, r); err != nil {
+			return answer, err
+		}
+	}
+	if err := g.CheckNew(r.Peer); err != nil {
+		return answer, err
+	}
+	if !r.Peer.ID.VoteOnly() {
+		if answer.EncryptionKey, err = t.store.EnsureKey(ctx); err != nil {
+			return answer, err
+		}
+	}
+	if err := t.registry.Access.UseServerToken(ctx, r.Peer.ID.Name(), string(r.Peer.ID)); err != nil {
+		return answer, err
+	}
+	if answer.Member, err = g.Add(r.Peer); err != nil || r.Peer.ID.VoteOnly() {
+		return answer, err
+	}
+	authority, err := t.authority.Current().Encode()
+	key, _ := keyfile.Read(AdminKeyFile(t.options.DataDir)) // operators may have deleted it
+	answer.Authority, answer.AdminKey = string(authority), string(key)
+	answer.Replaced = t.groups.Replaced
+	return answer, err
+}
+
+func (t *leaderTerm) checkJoin(ctx context.Context, r join.Request) error {
+	arrived := t.options.Now()
+	if err := t.registry.Access.CheckServerToken(ctx, string(r.Peer.ID)); err != nil {
+		return err
+	}
+	if err := t.options.checkSeveral("the server that is to be joined"); err != nil {
+		return err
+	}
+	return r.Check(arrived, holdFactor*t.options.Several.ElectionTimeout, t.options.shared())
+}
+
+// found turns the log on. The term continues, and from now on ends when another server is elected.
+func (t *leaderTerm) found(ctx context.Context, r join.Request) (*quorum.Group, error) {
+	o := t.options.Several
+	self := quorum.Peer{ID: quorum.NewID(o.Name, false), Address: cmp.Or(o.advertised(t.port()), r.Via)}
+	if err := quorum.CheckNew([]quorum.Peer{self}, r.Peer); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 20*o.ElectionTimeout)
+	defer cancel()
+	if err := t.foundFeed(ctx, self); err != nil {
+		return nil, err
+	}
+	g, leadership, err := quorum.Found(ctx, self, t.cluster, t.groupOptions())
+	if err != nil {
+		return nil, model.Errorf(model.Unavailable, "the server could not begin its replicated log: %w", err)
+	}
+	t.follow(leadership)
+	if err := t.enterGroup(g); err != nil {
+		t.log.Error("this server accepts no NATS clients until it is restarted", "err", err)
+	}
+	return g, nil
 }

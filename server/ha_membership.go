@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,8 +13,17 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/datadir"
+	"github.com/muster-cloud/muster/server/internal/encryption"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/ha/dnsrelay"
+	"github.com/muster-cloud/muster/server/internal/ha/join"
+	"github.com/muster-cloud/muster/server/internal/ha/members"
+	"github.com/muster-cloud/muster/server/internal/ha/sharedtargets"
+	"github.com/muster-cloud/muster/server/internal/httpguard"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/respond"
 	"github.com/muster-cloud/muster/server/store"
 )
 
@@ -28,7 +36,7 @@ func (s *Server) groupOptions() quorum.Options {
 	o := s.options
 	g := quorum.Options{
 		DataDir: o.DataDir, Version: o.Version, Settings: o.shared(), Timeout: o.Several.ElectionTimeout,
-		Disk: func() error { return writable(o.DataDir) }, Now: o.Now, Logger: s.log,
+		Disk: func() error { return datadir.CheckWritable(o.DataDir) }, Now: o.Now, Logger: s.log,
 		KeptEntries: o.Several.keptEntries,
 		Free: func() (int64, error) {
 			disk, err := diskreserve.Measure(o.DataDir)
@@ -45,7 +53,7 @@ func (s *Server) groupOptions() quorum.Options {
 	g.MirrorEvery = s.filesEvery()
 	for _, name := range o.hostNames() {
 		if !loopback.IsHost(name) {
-			g.Hosts = append(g.Hosts, net.JoinHostPort(hostOf(name), s.port()))
+			g.Hosts = append(g.Hosts, net.JoinHostPort(httpguard.HostOf(name), s.port()))
 		}
 	}
 	return g
@@ -54,25 +62,7 @@ func (s *Server) groupOptions() quorum.Options {
 // WatchOthers calls changed with HOST:PORT of the other servers that answer clients, at once and after each change,
 // until ctx ends.
 func (s *Server) WatchOthers(ctx context.Context, changed func(addresses []string)) {
-	last := s.otherAddresses()
-	changed(last)
-	s.awaitGroup(ctx)
-	for running := true; running; {
-		running = delay.Sleep(ctx, membersEvery)
-		if now := s.otherAddresses(); !slices.Equal(now, last) {
-			last = now
-			changed(now)
-		}
-	}
-}
-
-func (s *Server) otherAddresses() (addresses []string) {
-	for _, p := range s.otherMembers() {
-		if !p.ID.VoteOnly() {
-			addresses = append(addresses, p.Address)
-		}
-	}
-	return addresses
+	s.membership.WatchOthers(ctx, changed)
 }
 
 func (s *Server) port() string {
@@ -81,7 +71,7 @@ func (s *Server) port() string {
 }
 
 // openMember opens one of several servers. joined has what a server gets when it joins, or is nil.
-func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *joinAnswer) error {
+func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *join.Answer) error {
 	o := s.options
 	if m.Removed {
 		return m.RemovedError(o.DataDir)
@@ -111,7 +101,7 @@ func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *joinA
 }
 
 // openReplica locks the data directory, and opens the data of a member that has any.
-func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *joinAnswer) (err error) {
+func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *join.Answer) (err error) {
 	if m.ID.VoteOnly() {
 		s.authority = nil
 		s.unlock, err = store.Reserve(s.options.DataDir)
@@ -135,28 +125,29 @@ func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *join
 func (s *Server) enterGroup(g *quorum.Group) error {
 	if s.store != nil {
 		s.store.Replicate(g)
-		s.recordGroup(g.Self().GroupID())
+		if err := s.groups.SetOwn(s.options.DataDir, g.Self().GroupID()); err != nil {
+			s.log.Warn("the group of this server was not recorded", "err", err)
+		}
 	}
 	calls := http.NewServeMux()
 	groupCalls := g.Handler()
 	calls.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		tcplimit.Set(connOf(r), 0) // otherwise a copy over a slow link would look stalled
+		tcplimit.Set(listener.ConnOf(r), 0) // otherwise a copy over a slow link would look stalled
 		groupCalls.ServeHTTP(w, r)
 	})
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
-	calls.HandleFunc("POST "+markerPath, s.serveMarker)
-	calls.HandleFunc("POST "+encryptionPath, s.serveEncryption)
-	calls.Handle("POST "+dnsPath, s.relayedQueryHandler())
+	calls.Handle("POST "+sharedtargets.Path, &sharedtargets.Reader{Places: s.options.backupTargets()})
+	calls.Handle("POST "+encryption.Path, s.encryptionMember())
+	calls.Handle("POST "+dnsrelay.Path, s.dnsRelay().Handler())
 	s.peerCalls = calls
 	err := s.feedHost.Join(g)
-	s.group.Store(g)
-	close(s.grouped)
+	s.membership.Enter(g)
 	return err
 }
 
 // runMember leads whenever this server is elected, until ctx ends or the server is removed.
 func (s *Server) runMember(ctx context.Context) error {
-	g := s.group.Load()
+	g := s.membership.Group()
 	var following sync.WaitGroup
 	defer following.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -196,11 +187,33 @@ func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
 	t, err := s.newTerm(r)
 	if err == nil {
 		t.follow(r)
-		t.members.refresh()
+		t.members.Refresh()
 		s.log.Info("this server leads")
-		err = t.run(ctx, s.group.Load().Notify, func(limit context.Context) error { return s.endTerm(ctx, limit, t) })
+		err = t.run(ctx, s.membership.Group().Notify, func(limit context.Context) error { return s.endTerm(ctx, limit, t) })
 	}
 	return errors.Join(err, t.close())
+}
+
+// newMembers returns the term's view of the servers. It uses the registry and the transport only once these exist.
+func (t *leaderTerm) newMembers() *members.Members {
+	return members.New(members.Options{
+		Membership:     t.membership,
+		Name:           t.options.Several.Name,
+		Address:        t.Addr().String(),
+		Version:        t.options.Version,
+		HasFeedPort:    t.feedHost.Listens,
+		StorageFailure: func() error { return t.registry.Insight.StorageFailure() },
+		RecentTerms:    t.countRecentTerms,
+		Announce:       func(payload []byte) { t.transport.Announce(payload) },
+	})
+}
+
+// countRecentTerms returns 0 in the term of a server that has started alone, whose earlier starts were no elections.
+func (t *leaderTerm) countRecentTerms(within time.Duration) int {
+	if t == t.first {
+		return 0
+	}
+	return t.registry.StartsWithin(within)
 }
 
 // followAuthority activates a certificate authority that the leader has stored.
@@ -228,7 +241,7 @@ func (t *leaderTerm) serveAdminKey(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	text, err := t.registry.Access.RecoverAdminKey(r.Context(), adminKeyName)
-	writeResult(w, text, err)
+	respond.Result(w, text, err)
 }
 
 // fetchAdminKey replaces admin.key, as soon as there is a leader.
@@ -242,15 +255,5 @@ func (s *Server) fetchAdminKey(ctx context.Context, g *quorum.Group) {
 			s.log.Error("the new ADMIN key was not stored; start again with --new-admin-key", "err", err)
 		}
 		return
-	}
-}
-
-// awaitGroup waits until the server is one of several, and returns false if the context ends first.
-func (s *Server) awaitGroup(ctx context.Context) bool {
-	select {
-	case <-s.grouped:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

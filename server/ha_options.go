@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -54,13 +55,11 @@ func (o SeveralOptions) validate() error {
 	}
 	host, _, _ := net.SplitHostPort(o.advertised("1"))
 	_, err := auth.ParseJoin(auth.JoinToken{ID: "t-0"}.Text() + "@" + o.Advertise)
-	if err != nil || isUnspecified(host) {
+	if err != nil || listener.IsUnspecified(host) {
 		return model.InvalidField("advertise", "%.80q is not HOST or HOST:PORT of this machine", o.Advertise)
 	}
 	return nil
 }
-
-func isUnspecified(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
 // advertised returns Advertise with a port, or "".
 func (o SeveralOptions) advertised(port string) string {

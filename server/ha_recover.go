@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/ha/grouprecord"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -26,7 +27,7 @@ func Recover(ctx context.Context, dir string, plan bool) (r Recovery, err error)
 	switch {
 	case err != nil:
 		return r, err
-	case !m.Joined() && !exists(dir, store.FileName):
+	case !m.Joined() && !hasDatabase(dir):
 		return r, nothingToRecover(dir)
 	case m.Joined() && m.ID.VoteOnly():
 		return r, model.Errorf(model.Conflict,
@@ -47,7 +48,7 @@ func Recover(ctx context.Context, dir string, plan bool) (r Recovery, err error)
 	case r.Entry == 0: // otherwise only its database is left
 		err = nothingToRecover(dir)
 	case !plan:
-		err = markReplaced(dir, readGroupRecord(dir).Own)
+		err = grouprecord.MarkReplaced(dir, grouprecord.Read(dir).Own)
 	}
 	if err := errors.Join(err, db.Close()); err != nil || plan {
 		return r, err
@@ -70,7 +71,7 @@ func recoverAlone(ctx context.Context, m *quorum.Member, dir string, db *store.S
 			"just start this one. Otherwise stop them first, or there would be two clusters",
 			strings.Join(running, ", "))
 	}
-	if err := markReplaced(dir, m.GroupID()); err != nil {
+	if err := grouprecord.MarkReplaced(dir, m.GroupID()); err != nil {
 		return err
 	}
 	if err := quorum.Recover(ctx, dir, db); err != nil {

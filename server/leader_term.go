@@ -12,12 +12,19 @@ import (
 
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/internal/notify/sender"
+	"github.com/muster-cloud/muster/internal/protocol/takeover"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/externalcheck"
 	"github.com/muster-cloud/muster/server/internal/backups"
+	"github.com/muster-cloud/muster/server/internal/datadir"
 	"github.com/muster-cloud/muster/server/internal/exec"
 	"github.com/muster-cloud/muster/server/internal/feed"
+	"github.com/muster-cloud/muster/server/internal/ha/members"
+	"github.com/muster-cloud/muster/server/internal/httpguard"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/respond"
+	"github.com/muster-cloud/muster/server/internal/routeauth"
 	"github.com/muster-cloud/muster/server/internal/transfer"
 	"github.com/muster-cloud/muster/server/internal/zone"
 	"github.com/muster-cloud/muster/server/registry"
@@ -33,13 +40,13 @@ type leaderTerm struct {
 	hub       *watch.Hub
 	registry  *registry.Registry
 	transport *transport.Handler
-	auth      *authenticator
+	auth      *routeauth.Authenticator
 	execs     *exec.Sessions
 	discovery *feed.Discovery
 	backups   *backups.Backups
 	files     *transfer.Files
 	zone      *zone.Zone
-	members   members
+	members   *members.Members
 	handler   http.Handler
 
 	requests sync.RWMutex // each request holds it for reading
@@ -54,13 +61,13 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 	o := s.options
 	t = &leaderTerm{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &feed.Discovery{}}
 	t.deposed = make(chan struct{})
-	t.members.t = t
+	t.members = t.newMembers()
 	t.files = t.newFiles()
 	if err := t.openBackups(ctx); err != nil {
 		return t, err
 	}
 	rules := o.registry()
-	rules.Probe = t.probeUnlessStopping(newProbe(s.Addr(), s.authority))
+	rules.Probe = t.probeUnlessStopping(s.newProbe())
 	rules.ListensAt = s.listAddresses
 	deps := registry.Deps{
 		AlertSender:     sender.Sender{},
@@ -80,12 +87,12 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 		MountedFiles:    t.files.MountedFiles(),
 		Logins:          s.store,
 		Feed:            t.discovery,
-		Servers:         &t.members,
+		Servers:         t.members,
 		ACME:            s.acme,
 		NewChecker:      externalcheck.New,
 		Keyless:         o.Keyless,
 	}
-	deps.Encryptor = encryptor{t}
+	deps.Encryptor = t.newEncryptor()
 	if s.authority != nil {
 		deps.Certificates = s.authority
 	}
@@ -96,7 +103,12 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 	if err := t.openFeed(ctx); err != nil {
 		return t, err
 	}
-	t.auth = newAuthenticator(t)
+	t.auth = routeauth.New(routeauth.Options{
+		Keys:          t.registry.Access,
+		Keyless:       o.Keyless,
+		AuditRefused:  t.registry.AuditRefused,
+		Authenticated: t.noteAgentConnection,
+	})
 	t.zone = zone.New(t.feedEntries)
 	t.transport = t.graphql()
 	t.execs = exec.New(exec.Options{
@@ -105,12 +117,12 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 		Admitted:     t.registry.Access.Admitted,
 		Ping:         o.ping(),
 		CheckOrigin:  t.transport.SameOrigin,
-		RefuseCaller: refuseCaller,
-		WriteError:   writeError,
+		RefuseCaller: respond.Refusal,
+		WriteError:   respond.Error,
 	})
 	t.registry.RunCommand = t.execs.RunCommand
 	t.registry.FetchPage = t.execs.FetchPage
-	t.handler = ownPages(o.AllowedOrigins, t.mux())
+	t.handler = httpguard.OwnPages(o.AllowedOrigins, t.mux())
 	return t, nil
 }
 
@@ -132,27 +144,27 @@ func (t *leaderTerm) run(stop context.Context, begun func(), drain func(context.
 	t.registry.Heartbeats.Listening()
 	group.Go(func() error { return t.files.Sweep(background) })
 	group.Go(func() error { return t.files.Repair(background, t.filesEvery()) })
-	group.Go(func() error { return t.watchTargets(background) })
+	group.Go(func() error { return t.newTargetTester().Run(background) })
 	group.Go(func() error { return t.updateZone(background) })
 	publishing, stopPublishing := context.WithCancel(background)
 	defer stopPublishing()
 	group.Go(func() error { return t.discovery.Run(publishing) })
 	group.Go(func() error { return t.backups.Run(background) })
-	group.Go(func() error { return t.members.watch(background) })
+	group.Go(func() error { return t.members.Watch(background) })
 	group.Go(func() error { return t.moveFeed(publishing) })
-	group.Go(func() error { return t.spreadKey(background) })
+	group.Go(func() error { return t.encryptionPeers().SpreadKey(background, t.store.Key, t.members.Leads) })
 	t.current.Store(t)
 	begun()
 	limit := drainTimeout
 	select {
 	case <-failed.Done():
-		t.members.yield()
+		t.members.Yield()
 	case <-t.deposed:
 		limit = deposedTimeout
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(stop), limit)
 	defer cancel()
-	if t.stopping.Store(true); t.feedHost.Listens() && t.group.Load() != nil {
+	if t.stopping.Store(true); t.feedHost.Listens() && t.membership.Group() != nil {
 		stopPublishing() // the drain begins with the end of this server's NATS
 	}
 	err := drain(ctx)
@@ -162,7 +174,7 @@ func (t *leaderTerm) run(stop context.Context, begun func(), drain func(context.
 
 // follow ties the term to a leadership.
 func (t *leaderTerm) follow(r *quorum.Leadership) {
-	t.members.leadership.Store(r)
+	t.members.SetLeadership(r)
 	context.AfterFunc(r, func() { close(t.deposed) })
 }
 
@@ -172,7 +184,10 @@ func (t *leaderTerm) serve(w http.ResponseWriter, r *http.Request) {
 	defer t.requests.RUnlock()
 	if fromIngress(r) {
 		t.serveConsoleHost(w, r)
-	} else if t.members.decorate(w, r) {
+		return
+	}
+	takeover.SetReplaced(w.Header(), t.groups.Replaced) // the servers that the client must no longer use
+	if t.members.Decorate(w, r) {
 		t.handler.ServeHTTP(w, r)
 	}
 }
@@ -205,7 +220,7 @@ func (t *leaderTerm) ensureAccess(ctx context.Context) error {
 	case t.options.Keyless:
 		t.log.Warn("access keys are disabled: every program on this machine has full control")
 		return nil
-	case t.group.Load() != nil:
+	case t.membership.Group() != nil:
 		return nil
 	}
 	return t.ensureAdminKey(ctx)
@@ -217,11 +232,18 @@ func (t *leaderTerm) expel() {
 	t.execs.Expel()
 }
 
+func (s *Server) newProbe() *listener.Probe {
+	if s.authority == nil {
+		return listener.NewProbe(s.Addr(), nil)
+	}
+	return listener.NewProbe(s.Addr(), s.authority.Party().CallServer())
+}
+
 // probeUnlessStopping returns the probe, which always succeeds during the shutdown: a port that was closed on
 // purpose is no reason to postpone the expiry of nodes.
-func (t *leaderTerm) probeUnlessStopping(p *probe) func(context.Context) error {
+func (t *leaderTerm) probeUnlessStopping(p *listener.Probe) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if err := p.ask(ctx); err != nil && !t.stopping.Load() {
+		if err := p.Ask(ctx); err != nil && !t.stopping.Load() {
 			return err
 		}
 		return nil
@@ -233,8 +255,8 @@ func (t *leaderTerm) ready() error {
 	if t.stopping.Load() {
 		return errors.New("the server is stopping")
 	}
-	if err := t.registry.Insight.StorageFailure(); err != nil { // first, because writable can hang with the disk
+	if err := t.registry.Insight.StorageFailure(); err != nil { // first, because the next check can hang with the disk
 		return err
 	}
-	return writable(t.options.DataDir)
+	return datadir.CheckWritable(t.options.DataDir)
 }

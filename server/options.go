@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/liveness"
 	"github.com/muster-cloud/muster/server/base/scheduler"
+	"github.com/muster-cloud/muster/server/internal/httpguard"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/store/images"
 )
@@ -221,7 +222,7 @@ func (o Options) Validate() error {
 		return model.InvalidField("cpu-overcommit",
 			"%g is less than 1; with 1, reservations cannot exceed a node's CPUs", o.CPUOvercommit)
 	}
-	if err := checkOrigins(o.AllowedOrigins); err != nil {
+	if err := httpguard.CheckOrigins(o.AllowedOrigins); err != nil {
 		return err
 	}
 	if err := o.checkTLS(); err != nil {

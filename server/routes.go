@@ -9,6 +9,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/console"
 	"github.com/muster-cloud/muster/server/internal/exec"
+	"github.com/muster-cloud/muster/server/internal/ha/join"
+	"github.com/muster-cloud/muster/server/internal/metrics"
+	"github.com/muster-cloud/muster/server/internal/respond"
+	"github.com/muster-cloud/muster/server/internal/routeauth"
 )
 
 // route is an HTTP route with its access level.
@@ -20,37 +24,59 @@ type route struct {
 
 // routes lists all HTTP routes.
 func (t *leaderTerm) routes() []route {
-	budgeted := func(handler http.Handler) http.Handler { return t.transport.Budgeted(handler, refuseDiscovery) }
+	budgeted := func(handler http.Handler) http.Handler { return t.transport.Budgeted(handler, respond.LookupError) }
 	return []route{
-		{"/graphql", public, t.transport}, // checks the access level of each field itself
-		{"/playground", public, toPlayground()},
-		{"/playground/", public, playground()},
-		{"GET /console/{file}", public, http.StripPrefix("/console", console.Handler())},
-		{"POST /sign-in", public, t.signIn()}, // takes a one-time code instead of a key
-		{"POST /sign-out", model.ForAnyKey, t.signOut()},
-		{"PUT /images/{name}", model.ForOperator, t.files.PutImage(checkImporter)},
+		{"/graphql", routeauth.Public, t.transport}, // checks the access level of each field itself
+		{"/playground", routeauth.Public, toPlayground()},
+		{"/playground/", routeauth.Public, playground()},
+		{"GET /console/{file}", routeauth.Public, http.StripPrefix("/console", console.Handler())},
+		{"POST /sign-in", routeauth.Public, t.auth.SignIn()}, // takes a one-time code instead of a key
+		{"POST /sign-out", model.ForAnyKey, t.auth.SignOut()},
+		{"PUT /images/{name}", model.ForOperator, t.files.PutImage(routeauth.CheckImporter)},
 		{"GET /images/blobs/{digest}", model.ForNode, t.files.GetImage()},
 		{"PUT /uploads/{name}", model.ForOperator, t.files.PutUpload()},
 		{"PUT /mounted-files", model.ForOperator, t.files.PutMountedFile()},
 		{"GET /uploads/{sha256}", model.ForNode, t.files.GetUpload()},
 		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.backups.ServeRepositories()},
 		{"POST /volume-copies/{job}", model.ForNode, t.files.RelayVolumeCopies()},
-		{"GET /backup", model.ForAdmin, t.backups.Download(wholeCluster)},
+		{"GET /backup", model.ForAdmin, t.backups.Download(routeauth.WholeCluster)},
 		{"GET /exec/{instance}", model.ForOperator, t.execs.CallerHandler(exec.InInstance)},
 		{"GET /exec/services/{service}", model.ForOperator, t.execs.CallerHandler(exec.InService)},
 		{"GET /exec/volumes/{volume}", model.ForOperator, t.execs.CallerHandler(exec.ToVolume)},
 		{"GET /forward/{instance}", model.ForOperator, t.execs.CallerHandler(exec.ToPort)},
 		{"GET /exec/sessions/{session}", model.ForNode, t.execs.AgentHandler()},
-		{"POST " + joinPath, model.ForJoining, t.admitServer()},
-		{"GET /healthz", public, healthz()},
-		{"GET /readyz", public, readyz(t.ready)},
-		{"GET /discovery/prometheus", model.ForLookup, budgeted(t.discovery.PrometheusHandler(refuseDiscovery))},
+		{"POST " + join.Path, model.ForJoining, t.admitServer()},
+		{"GET /healthz", routeauth.Public, respond.Healthz()},
+		{"GET /readyz", routeauth.Public, respond.Readyz(t.ready)},
+		{"GET /discovery/prometheus", model.ForLookup, budgeted(t.discovery.PrometheusHandler(respond.LookupError))},
 		{"GET /metrics", model.ForViewer, budgeted(t.metrics())},
 		{"GET /debug/pprof/", model.ForAdmin, http.HandlerFunc(pprof.Index)},
 		{"GET /debug/pprof/profile", model.ForAdmin, http.HandlerFunc(pprof.Profile)},
 		{"GET /debug/pprof/trace", model.ForAdmin, http.HandlerFunc(pprof.Trace)},
-		{"GET /{$}", public, console.Page(landing())},
+		{"GET /{$}", routeauth.Public, console.Page(landing())},
 	}
+}
+
+// metrics serves the metrics to callers whose key has no scope.
+func (t *leaderTerm) metrics() http.Handler {
+	all := metrics.Handler(metrics.Sources{
+		Registry:   t.registry,
+		Hub:        t.hub,
+		Transport:  t.transport,
+		Feed:       t.discovery.Feed(),
+		Agents:     t.agents,
+		Listener:   t.listener,
+		Authority:  t.authority,
+		Servers:    t.members.List,
+		Statements: t.store.Statements,
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := routeauth.WholeCluster(model.PrincipalOf(r.Context())); err != nil {
+			respond.Refusal(w, err)
+			return
+		}
+		all.ServeHTTP(w, r)
+	})
 }
 
 // action returns the name of a route's action in the audit log, in the style of mutations.
@@ -60,7 +86,7 @@ func (r route) action() string {
 		return "importImage"
 	case "PUT /uploads/{name}", "PUT /mounted-files":
 		return "upload"
-	case "POST " + joinPath:
+	case "POST " + join.Path:
 		return "joinServer"
 	case "GET /backup":
 		return "createBackup"
@@ -77,7 +103,8 @@ func (r route) action() string {
 func (t *leaderTerm) mux() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range t.routes() {
-		mux.Handle(r.pattern, t.auth.guard(r))
+		rule := routeauth.Route{Pattern: r.pattern, Access: r.access, Action: r.action()}
+		mux.Handle(r.pattern, t.auth.Guard(rule, r.handler))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, pattern := mux.Handler(r); pattern == "" {

@@ -16,12 +16,17 @@ import (
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
+	"github.com/muster-cloud/muster/server/internal/agentclient"
 	"github.com/muster-cloud/muster/server/internal/authority"
 	"github.com/muster-cloud/muster/server/internal/backups"
+	"github.com/muster-cloud/muster/server/internal/certfile"
+	"github.com/muster-cloud/muster/server/internal/datadir"
 	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/ha"
+	"github.com/muster-cloud/muster/server/internal/ha/forward"
+	"github.com/muster-cloud/muster/server/internal/ha/grouprecord"
 	"github.com/muster-cloud/muster/server/internal/listener"
-	"github.com/muster-cloud/muster/server/internal/quorum"
 	"github.com/muster-cloud/muster/server/internal/transfer"
 	"github.com/muster-cloud/muster/server/store"
 	"github.com/muster-cloud/muster/server/store/restore"
@@ -49,28 +54,25 @@ type Server struct {
 	store        *store.Store     // nil: the server only votes
 	unlock       func()           // frees the data directory of such a server
 	storage      transfer.Storage // zero: the server only votes
-	agents       *agents
+	agents       *agentclient.Client
 	acme         *acmeclient.Client
 	feedHost     *feedcluster.Host
-	repositories backup.Repositories  // of volumes; nil: none
-	authority    *authority.Authority // nil: no TLS, or the server only votes
-	given        *givenCertificate    // the operator's own certificate; nil: none
+	repositories backup.Repositories   // of volumes; nil: none
+	authority    *authority.Authority  // nil: no TLS, or the server only votes
+	given        *certfile.Certificate // the operator's own certificate; nil: none
 	http         *http.Server
 	idle         listener.IdleConns
 
 	first   *leaderTerm                // nil: the server has started as one of several
 	current atomic.Pointer[leaderTerm] // the newest that has begun
 
-	group     atomic.Pointer[quorum.Group] // nil: the server is the only one
-	grouped   chan struct{}                // closed when group is set
-	peerCalls http.Handler
-	admitting sync.Mutex // held while a server joins
-	buffers   copyBuffers
+	membership *ha.Membership
+	peerCalls  http.Handler
+	admitting  sync.Mutex // held while a server joins
+	forwarder  *forward.Forwarder
 
-	groups           groupRecord
+	groups           grouprecord.Record
 	warnedOfRecovery sync.Once
-
-	readingMarker sync.Mutex // held while a target of backups is tested for the leader
 
 	closing     func() error
 	closingDown context.Context // ends when the shutdown begins
@@ -109,7 +111,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		options: o, log: o.Logger, serving: make(chan struct{}), grouped: make(chan struct{}),
+		options: o, log: o.Logger, serving: make(chan struct{}), membership: ha.NewMembership(),
 		listener: socket, feedHost: feedHost, acme: acme,
 	}
 	s.closingDown, s.closeDown = context.WithCancel(context.Background())
@@ -121,7 +123,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 			Now:     o.Now,
 		})
 	}
-	s.agents = newAgents(s.authority)
+	s.agents = agentclient.New(s.authority)
 	s.closing = sync.OnceValue(s.close)
 	s.http = &http.Server{
 		Handler:           s.newDispatcher(),
@@ -131,11 +133,18 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ConnState:         s.idle.TrackState,
-		ConnContext:       withConn,
+		ConnContext:       listener.WithConn,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 		TLSNextProto: map[string]func(*http.Server, *tls.Conn, http.Handler){
 			feedcluster.Protocol: func(_ *http.Server, conn *tls.Conn, _ http.Handler) { s.serveFeed(conn) },
 		},
+	}
+	s.forwarder = &forward.Forwarder{
+		Membership:   s.membership,
+		ErrorLog:     s.http.ErrorLog,
+		WriteTimeout: writeTimeout,
+		Silence:      2 * o.PingInterval,
+		AtShutdown:   s.atShutdown,
 	}
 	if err := s.assemble(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -143,11 +152,14 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	return s, nil
 }
 
+// atShutdown calls f when the shutdown begins, unless stop is called before.
+func (s *Server) atShutdown(f func()) (stop func() bool) { return context.AfterFunc(s.closingDown, f) }
+
 func (s *Server) assemble(ctx context.Context) (err error) {
 	if s.dns, err = feed.ListenForDNS(s.options.DNSListen); err != nil {
 		return err
 	}
-	m, joined, err := s.membership(ctx)
+	m, joined, err := s.loadMember(ctx)
 	if err != nil {
 		return err
 	}
@@ -174,7 +186,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	s.store, err = store.Open(ctx, store.Options{
 		Dir: s.options.DataDir, Logger: s.log, Remains: remains(), Replica: replica,
-		ShareKey: s.shareKey, ForgetSecrets: s.options.ForgetSecrets,
+		ShareKey: s.encryptionPeers().ShareKey, ForgetSecrets: s.options.ForgetSecrets,
 		RestoreAdvice: backups.AdviseRestore(s.options.DataDir),
 	})
 	if err != nil {
@@ -203,7 +215,7 @@ func (s *Server) URL() string {
 	if s.options.servesTLS() {
 		scheme = "https"
 	}
-	return scheme + "://" + waysTo(s.Addr())[0]
+	return scheme + "://" + listener.WaysTo(s.Addr())[0]
 }
 
 // ClusterUID returns the unique identity of the cluster.
@@ -232,8 +244,10 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(s.serve)
 		group.Go(func() error { return s.serveDNS(s.closingDown) })
 		group.Go(func() error { return s.storage.Scan(s.closingDown, s.filesEvery()) })
-		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
-		group.Go(func() error { return s.keepDataOwner(s.closingDown) })
+		group.Go(func() error { return datadir.KeepOwner(s.closingDown, s.options.DataDir, s.log) })
+		if s.store != nil {
+			group.Go(func() error { return datadir.KeepReserve(s.closingDown, s.options.DataDir, store.FileName) })
+		}
 		group.Go(func() error { return s.markObservedTime(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
@@ -256,7 +270,7 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) runFirst(stop context.Context, begun func()) error {
 	t := s.first
 	err := t.run(stop, begun, func(limit context.Context) error { return s.endTerm(stop, limit, t) })
-	if r := t.members.leadership.Load(); r != nil {
+	if r := t.members.Leadership(); r != nil {
 		// A server that stops hands over first. The log refuses its last writes from then on, even before r ends.
 		if r.Err() != nil || stop.Err() != nil {
 			err = nil
@@ -269,7 +283,7 @@ func (s *Server) runFirst(stop context.Context, begun func()) error {
 
 // endTerm ends the requests of a term. If the server stops, it also closes the port.
 func (s *Server) endTerm(stop, limit context.Context, t *leaderTerm) error {
-	if stop.Err() != nil || t.members.leadership.Load() == nil {
+	if stop.Err() != nil || t.members.Leadership() == nil {
 		return s.drain(limit, t)
 	}
 	s.log.Info("this server no longer leads")
@@ -331,14 +345,14 @@ func (s *Server) close() error {
 	if running != nil {
 		<-running
 	}
-	s.agents.close()
+	s.agents.Close()
 	s.dns.Close()
 	err := s.listener.Close()
 	if s.first != nil {
 		err = errors.Join(err, s.first.close())
 	}
 	err = errors.Join(err, s.feedHost.Close(), s.adoptBackups())
-	if g := s.group.Load(); g != nil {
+	if g := s.membership.Group(); g != nil {
 		err = errors.Join(err, g.Close())
 	}
 	if s.store != nil {

@@ -7,15 +7,15 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/net/loopback"
-	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/authority"
+	"github.com/muster-cloud/muster/server/internal/certfile"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/httpguard"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -43,7 +43,7 @@ func (o Options) checkTLS() error {
 	}
 	for _, name := range o.TLSNames {
 		if !validName(name) {
-			return model.InvalidField("tls-name", "%q is neither a name nor an IP address", printable(name))
+			return model.InvalidField("tls-name", "%q is neither a name nor an IP address", httpguard.Printable(name))
 		}
 	}
 	return nil
@@ -64,20 +64,20 @@ func (o Options) tlsNames() []string {
 	}
 	names = append(names, o.TLSNames...)
 	if o.Several.Advertise != "" {
-		names = append(names, hostOf(o.Several.Advertise))
+		names = append(names, httpguard.HostOf(o.Several.Advertise))
 	}
 	names = append(names, o.AllowedHosts...)
 	if host, _, err := net.SplitHostPort(o.Listen); err == nil && host != "" {
 		if ip := net.ParseIP(host); ip == nil || !ip.IsUnspecified() {
 			names = append(names, host)
 		} else {
-			names = append(names, addressesHere()...)
+			names = append(names, listener.MachineAddresses()...)
 		}
 	}
 	seen := map[string]bool{}
 	return slices.DeleteFunc(names, func(name string) bool {
-		before := seen[hostOf(name)]
-		seen[hostOf(name)] = true
+		before := seen[httpguard.HostOf(name)]
+		seen[httpguard.HostOf(name)] = true
 		return before || !validName(name)
 	})
 }
@@ -89,18 +89,6 @@ func (o Options) hostNames() []string {
 		return o.AllowedHosts
 	}
 	return slices.Concat(o.AllowedHosts, o.tlsNames())
-}
-
-// addressesHere returns the IP addresses of this machine at the start.
-func addressesHere() []string {
-	var addresses []string
-	all, _ := net.InterfaceAddrs() // on an error, the certificate has fewer names
-	for _, a := range all {
-		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
-			addresses = append(addresses, n.IP.String())
-		}
-	}
-	return addresses
 }
 
 // openTLS loads the certificate authority and the operator's certificate, if the server uses TLS.
@@ -120,15 +108,13 @@ func (s *Server) openTLS(ctx context.Context, cluster string) error {
 	return err
 }
 
-func (s *Server) openGivenCertificate() error {
+func (s *Server) openGivenCertificate() (err error) {
 	o := s.options
 	if o.TLSCert == "" {
 		return nil
 	}
-	s.given = &givenCertificate{cert: o.TLSCert, key: o.TLSKey, now: o.Now, warn: func(err error) {
-		s.log.Warn("the new certificate is unusable; the previous one remains in use", "err", err)
-	}}
-	return s.given.open()
+	s.given, err = certfile.Open(o.TLSCert, o.TLSKey, o.Now, s.log)
+	return err
 }
 
 // CAFile returns the path of the file with the certificates that verify this server, which every user may read. It is
@@ -147,7 +133,7 @@ func (s *Server) serverTLS() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"http/1.1"}, // required for WebSockets
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			switch g := s.group.Load(); {
+			switch g := s.membership.Group(); {
 			case g != nil && slices.Contains(hello.SupportedProtos, feedcluster.Protocol):
 				return feedcluster.TLS(g), nil
 			case g != nil && hello.ServerName == quorum.ServerName:
@@ -160,7 +146,7 @@ func (s *Server) serverTLS() *tls.Config {
 				return nil, errOnlyVotes
 			}
 			if s.given != nil && hello.ServerName != auth.ServerName {
-				return s.given.current(), nil
+				return s.given.Current(), nil
 			}
 			// A client that dials an address sends no name. The machine may have got that address after the start.
 			if at, ok := hello.Conn.LocalAddr().(*net.TCPAddr); ok && hello.ServerName == "" {
@@ -169,94 +155,4 @@ func (s *Server) serverTLS() *tls.Config {
 			return s.authority.Certificate()
 		},
 	}
-}
-
-// givenCertificate is the operator's certificate. It is reloaded when its files change.
-type givenCertificate struct {
-	cert, key string
-	now       func() time.Time
-	warn      func(err error)
-
-	mu      sync.Mutex
-	loaded  *tls.Certificate
-	version [2]fileVersion
-	looked  time.Time
-}
-
-// fileVersion identifies a version of a file's content.
-type fileVersion struct {
-	changed time.Time
-	size    int64
-}
-
-// lookEvery is the shortest interval between two checks of the files.
-const lookEvery = time.Second
-
-// open reads both files. It returns INVALID if they are unusable, and FORBIDDEN if every user can read the key.
-func (g *givenCertificate) open() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.looked = g.now()
-	version, err := g.versions()
-	if err != nil {
-		return err
-	}
-	return g.loadLocked(version)
-}
-
-func (g *givenCertificate) loadLocked(version [2]fileVersion) error {
-	pair, err := g.read()
-	if err != nil {
-		return model.Errorf(model.Invalid,
-			"the certificate %s with the key %s cannot be used: %w", g.cert, g.key, err)
-	}
-	g.loaded, g.version = &pair, version
-	return nil
-}
-
-func (g *givenCertificate) read() (tls.Certificate, error) {
-	const limit = 4 << 20
-	chain, err := textfile.Read(g.cert, limit)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := textfile.Read(g.key, limit)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(chain, key)
-}
-
-func (g *givenCertificate) versions() (v [2]fileVersion, err error) {
-	for i, path := range []string{g.cert, g.key} {
-		info, err := os.Stat(path)
-		if err != nil {
-			return v, model.Errorf(model.Invalid, "%s cannot be read: %w; see --tls-cert and --tls-key", path, err)
-		}
-		if i == 1 && info.Mode().Perm()&0o007 != 0 {
-			return v, model.Errorf(model.Forbidden, "%s is readable by every user (mode %04o): run chmod 600 %s, and replace the key if others may have read it",
-				path, info.Mode().Perm(), path)
-		}
-		v[i] = fileVersion{info.ModTime(), info.Size()}
-	}
-	return v, nil
-}
-
-// current returns the latest usable certificate.
-func (g *givenCertificate) current() *tls.Certificate {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now := g.now()
-	if now.Sub(g.looked) < lookEvery && !now.Before(g.looked) {
-		return g.loaded
-	}
-	g.looked = now
-	version, err := g.versions()
-	if err == nil && version != g.version {
-		err = g.loadLocked(version) // the files may be in the middle of a replacement: retry later
-	}
-	if err != nil {
-		g.warn(err)
-	}
-	return g.loaded
 }

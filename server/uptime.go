@@ -11,7 +11,7 @@ import (
 // since then counts as not observed in the uptime of services. A leader's registry makes its own notes.
 func (s *Server) markObservedTime(ctx context.Context) error {
 	for s.store != nil && delay.Sleep(ctx, delay.Aligned(time.Minute)) {
-		group := s.group.Load()
+		group := s.membership.Group()
 		if group == nil {
 			continue
 		}

@@ -33,7 +33,7 @@ func main() {
 
 // generate returns the new text of each page by its path, for the repository at root.
 func generate(root string) (map[string]string, error) {
-	metrics, err := metricReference(filepath.Join(root, "server"))
+	metrics, err := metricReference(filepath.Join(root, "server", "internal", "metrics"))
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 // metric describes a metric of the server.
 type metric struct{ name, kind, label, help string }
 
-// declarations maps the functions of package server that declare metrics to the type and label of these metrics.
+// declarations maps the functions of package metrics that declare metrics to the type and label of these metrics.
 var declarations = map[string]metric{
 	"counter":  {kind: "counter"},
 	"gauge":    {kind: "gauge"},

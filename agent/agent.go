@@ -16,16 +16,25 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
+	"github.com/muster-cloud/muster/agent/internal/conditions"
+	"github.com/muster-cloud/muster/agent/internal/diskfull"
+	"github.com/muster-cloud/muster/agent/internal/identity"
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/nudgeport"
+	"github.com/muster-cloud/muster/agent/internal/offline"
 	"github.com/muster-cloud/muster/agent/internal/part/sessions"
 	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
+	"github.com/muster-cloud/muster/agent/internal/reporting"
+	"github.com/muster-cloud/muster/agent/internal/servicerecords"
+	"github.com/muster-cloud/muster/agent/internal/steps"
+	"github.com/muster-cloud/muster/agent/internal/usage"
 	"github.com/muster-cloud/muster/internal/protocol/removal"
-	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -34,12 +43,12 @@ const DefaultListen = "127.0.0.1:8080"
 
 // Options configures an Agent. Driver, Registry and StateDir are required. All other fields have working defaults.
 type Options struct {
-	Driver      driver.Driver // runs the instances
-	Registry    Registry      // such as a *client.Client
-	StateDir    string        // for this agent only; created if missing
-	Router      Router        // connects the instances of different nodes; nil: they stay unconnected
-	Credentials *Credentials  // of a node that has joined; nil: it has not, and accepts nudges from every caller
-	Images      Images        // downloads images from the registry; nil: only the node's own can be launched
+	Driver      driver.Driver            // runs the instances
+	Registry    Registry                 // such as a *client.Client
+	StateDir    string                   // for this agent only; created if missing
+	Router      Router                   // connects the instances of different nodes; nil: they stay unconnected
+	Credentials *credentials.Credentials // of a node that has joined; nil: it has not, and accepts nudges from every caller
+	Images      Images                   // downloads images from the registry; nil: only the node's own can be launched
 
 	Deploy deploy.Options // Fetch and Ports for services; the agent sets the other fields
 
@@ -103,25 +112,25 @@ type IngressOptions struct {
 // Agent is the process on a node. See the package documentation.
 type Agent struct {
 	options Options
+	log     *slog.Logger // names the node
 
 	fetchDue, passDue, registerDue, storeDue loop.Signal
 	fetchAwaited, reportAwaited              loop.Signal // end the pauses of rateLimited
-	reportDue                                reportTrigger
-	recordsFile                              recordsFile
+	reportDue                                reporting.Trigger
 
-	services *deploy.Manager
-	volumes  *volumes.Part
-	traffic  *traffic.Part
-	sessions *sessions.Part
-	order    *apporder.Tracker
-	ranking  diskRanking
-	contact  serverContact
+	services   *deploy.Manager
+	volumes    *volumes.Part
+	traffic    *traffic.Part
+	sessions   *sessions.Part
+	order      *apporder.Tracker
+	port       *nudgeport.Port
+	usage      *usage.Monitor
+	disk       *diskfull.Guard
+	conditions *conditions.Set
+	records    *servicerecords.Store
+	contact    serverContact
 
 	partFailure chan error // ends the agent
-
-	portMu sync.Mutex // guards port; taken before mu
-	port   port       // for nudges
-	ports  chan port  // to serve, one after the other
 
 	mu    sync.Mutex
 	state state
@@ -129,8 +138,8 @@ type Agent struct {
 
 // state is shared by the agent's goroutines. mu guards all of it.
 type state struct {
-	file       *identityFile // nil before Run
-	addr       string        // registered address of the node
+	file       *identity.File // nil before Run
+	addr       string         // registered address of the node
 	port       int
 	registered bool // the registry knows this incarnation, as far as the agent knows
 	// otherCluster reports that the server does not know the node's key; see refusedByOther.
@@ -139,7 +148,7 @@ type state struct {
 	desired          *model.Assignments          // the last assignments; nil: not fetched yet
 	fetched          time.Time                   // when desired was fetched
 	applied          *model.Assignments          // the last assignments that services received; nil: none yet
-	busy             map[string]step             // steps in progress, by disk
+	busy             map[string]steps.Step       // steps in progress, by disk
 	failed           map[string]string           // why a launch could not be attempted, by machine
 	pulls            map[string]pull             // downloads of images, by the machine that waits
 	remove           map[string]bool             // machines that the registry has named as terminated
@@ -147,16 +156,11 @@ type state struct {
 	past             map[string]bool             // machines that had ended before this agent started and stay ended
 	preparing        bool                        // a launch by an earlier agent is still in progress
 	polling          bool                        // pollEarlierLaunch runs
-	disks            map[string]diskFigure       // of running machines
 	accepted         *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
 	reportedAt       time.Time                   // when a report last had the newest runs of all checks
 	sequence         int64
-	acceptedSequence int64             // sequence of accepted; 0: it came with a registration
-	usage            *model.UsageInput // the last measurement; nil: none yet
-	// conditions are the node's problems, by the part of the agent that has found them.
-	conditions map[string][]model.NodeConditionInput
-	records    serviceRecords // from the last assignments, or from an earlier agent
-	offline    *offlinePlan   // stored in an earlier boot; nil: none
+	acceptedSequence int64         // sequence of accepted; 0: it came with a registration
+	offline          *offline.Plan // stored in an earlier boot; nil: none
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
@@ -190,11 +194,11 @@ func New(options Options) (*Agent, error) {
 	}
 	agent := &Agent{
 		options:     options,
-		ports:       make(chan port, 1),
+		log:         options.Logger.With("node", options.ID),
 		partFailure: make(chan error),
 		fetchDue:    loop.NewSignal(),
 		passDue:     loop.NewSignal(),
-		reportDue:   reportTrigger{signal: loop.NewSignal()},
+		reportDue:   reporting.Trigger{Signal: loop.NewSignal()},
 		registerDue: loop.NewSignal(),
 		storeDue:    loop.NewSignal(),
 
@@ -203,27 +207,14 @@ func New(options Options) (*Agent, error) {
 
 		state: state{
 			interval: options.Interval,
-			busy:     map[string]step{},
+			busy:     map[string]steps.Step{},
 			failed:   map[string]string{},
 			pulls:    map[string]pull{},
 			remove:   map[string]bool{},
 			revive:   map[string]bool{},
 		},
 	}
-	agent.traffic = agent.newTraffic()
-	agent.services = deploy.New(agent.deployOptions())
-	agent.volumes = agent.newVolumes()
-	agent.sessions = agent.newSessions()
-	host, _ := options.Driver.(apporder.Host)
-	agent.order = apporder.NewTracker(apporder.Options{
-		Host:    host,
-		Grace:   cmp.Or(options.Deploy.StopGrace, options.Grace),
-		Reports: agent.services.Reports,
-		Logger:  options.Logger,
-	})
-	if host != nil {
-		agent.traffic.AddConsumer(agent.order)
-	}
+	agent.newParts()
 	return agent, nil
 }
 
@@ -231,47 +222,47 @@ func New(options Options) (*Agent, error) {
 // start or has to stop: SUPERSEDED, DUPLICATE_IDENTITY or FORBIDDEN from the registry, and at the first registration
 // also errors that only a change of its settings can solve. The instances continue in any case.
 func (a *Agent) Run(ctx context.Context) error {
-	diskreserve.Release(a.options.StateDir, startParts)
-	file, err := openIdentity(ctx, a.options.StateDir)
+	a.disk.MakeRoomForStart()
+	file, err := identity.Open(ctx, a.options.StateDir)
 	if err != nil {
 		return err
 	}
-	defer file.close()
-	if file.damage != nil {
+	defer file.Close()
+	if file.Damage != nil {
 		a.options.Logger.Warn("the agent's identity file is damaged; restoring it from its copy",
-			"file", file.path, "err", file.damage)
+			"file", file.Path, "err", file.Damage)
 	}
-	a.options.Credentials.mend(a.options.Logger)
+	a.options.Credentials.Mend(a.options.Logger)
 	if err := a.startIncarnation(ctx, file); err != nil {
 		return err
 	}
-	if err := a.openPort(ctx); err != nil {
+	if err := a.port.Open(ctx); err != nil {
 		return err
 	}
-	defer func() { _ = a.port.listener.Close() }()
+	defer a.port.Close()
 
 	a.limitTotalMemory(ctx)
 	a.traffic.Prepare(ctx)
-	if len(file.read().Revive) > 0 {
+	if len(file.Read().Revive) > 0 {
 		a.order.NoteBoot()
-		a.ranking.update(a.rankDiskUsers(ctx))
+		a.disk.Rank(ctx)
 	}
 	parentCtx := ctx
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.awaitPartFailure(ctx) })
-	group.Go(func() error { return a.serveNudges(ctx) })
+	group.Go(func() error { return a.port.Serve(ctx) })
 	group.Go(func() error { return a.keepRegistered(ctx) })
 	group.Go(func() error { return a.followAssignments(ctx) })
 	group.Go(func() error { return a.keepOfflinePlan(ctx) })
 	group.Go(func() error { return a.sendReports(ctx) })
 	group.Go(func() error { return a.watchDriver(ctx) })
 	group.Go(func() error { return a.sessions.Run(ctx) })
-	group.Go(func() error { return a.measureUsage(ctx) })
-	group.Go(func() error { return a.measureDisks(ctx) })
-	group.Go(func() error { return a.keepDiskReserve(ctx) })
+	group.Go(func() error { return a.usage.MeasureUsage(ctx) })
+	group.Go(func() error { return a.usage.MeasureDisks(ctx) })
+	group.Go(func() error { return a.disk.Run(ctx) })
 	group.Go(func() error { return a.monitorHost(ctx) })
 	group.Go(func() error { return a.monitorUnits(ctx) })
-	group.Go(func() error { return a.renew(ctx) })
+	group.Go(func() error { return a.renewCertificate(ctx) })
 	group.Go(func() error { return a.traffic.Run(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.volumes.Run(ctx) })
@@ -279,7 +270,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()
 	if removal.Is(err) { // otherwise a boot without a server would start apps that run elsewhere now
-		a.deleteOfflinePlan(filepath.Join(a.options.StateDir, offlineName))
+		a.deleteOfflinePlan(filepath.Join(a.options.StateDir, offline.FileName))
 	}
 	if parentCtx.Err() != nil {
 		a.announceShutdown(context.WithoutCancel(parentCtx))
@@ -288,17 +279,17 @@ func (a *Agent) Run(ctx context.Context) error {
 }
 
 // startIncarnation starts a new incarnation, and records which machines a restart of the host has ended.
-func (a *Agent) startIncarnation(ctx context.Context, file *identityFile) error {
+func (a *Agent) startIncarnation(ctx context.Context, file *identity.File) error {
 	machines, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return fmt.Errorf("list the instances of this node: %w", err)
 	}
 	a.order.SetInstances(nil, machines)
-	err = file.update(func(self *identity) {
+	err = file.Update(func(self *identity.Identity) {
 		restarted := self.BootID != "" && self.BootID != a.options.BootID
 		self.Incarnation++
 		if a.options.Credentials != nil {
-			self.become(a.options.Credentials.UID(), machines)
+			self.Become(a.options.Credentials.UID(), steps.DisksOf(machines))
 		}
 		self.Birth = cmp.Or(self.Birth, cryptorand.Text())
 		self.BootID = a.options.BootID
@@ -307,16 +298,11 @@ func (a *Agent) startIncarnation(ctx context.Context, file *identityFile) error 
 	if err != nil {
 		return err
 	}
-	self := file.read()
-	records, err := readRecords(a.options.StateDir)
-	if err != nil {
-		a.options.Logger.Warn(
-			"the records of services cannot be read; a server restored from a backup may not list them",
-			"node", a.options.ID, "err", err)
-	}
+	self := file.Read()
+	a.records.Load()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.state.file, a.state.records = file, records
+	a.state.file = file
 	for _, name := range self.Revive {
 		a.state.revive[name] = true
 	}
@@ -334,7 +320,7 @@ func (a *Agent) startIncarnation(ctx context.Context, file *identityFile) error 
 func machinesToRevive(machines []driver.Status, before []string, restarted bool) []string {
 	var revive []string
 	for _, machine := range machines {
-		endedByRestart := restarted && endCode(machine) == model.BecauseNodeRestarted
+		endedByRestart := restarted && steps.EndCode(machine) == model.BecauseNodeRestarted
 		isLeftOver := slices.Contains(before, machine.Spec.Machine)
 		if machine.State == driver.Exited && (endedByRestart || isLeftOver) {
 			revive = append(revive, machine.Spec.Machine)
@@ -344,14 +330,14 @@ func machinesToRevive(machines []driver.Status, before []string, restarted bool)
 }
 
 // identity returns the agent's identity; false: Run has not read it yet.
-func (a *Agent) identity() (self identity, ok bool) {
+func (a *Agent) identity() (self identity.Identity, ok bool) {
 	a.mu.Lock()
 	file := a.state.file
 	a.mu.Unlock()
 	if file == nil {
-		return identity{}, false
+		return identity.Identity{}, false
 	}
-	return file.read(), true
+	return file.Read(), true
 }
 
 // watchDriver triggers a reconciliation and a report whenever the driver reports a change.

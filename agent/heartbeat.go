@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
 )
@@ -11,7 +12,7 @@ import (
 // sendHeartbeats sends a heartbeat in each interval. It returns nil when the node has to register again, and an error
 // when the agent must stop.
 func (a *Agent) sendHeartbeats(ctx context.Context) error {
-	retry := newPauses(a.options.Random)
+	retry := loop.NewPauses(a.options.Random)
 	failures := a.newFailureLog("a heartbeat failed")
 	wait := a.jittered(a.interval())
 	for a.registerDue.Sleep(ctx, wait) {
@@ -52,8 +53,8 @@ func (a *Agent) sendHeartbeat(ctx context.Context) error {
 		UID:         self.UID,
 		Incarnation: self.Incarnation,
 		SentAt:      &now,
-		Usage:       a.state.usage,
-		Conditions:  a.conditionsLocked(),
+		Usage:       a.usage.Last(),
+		Conditions:  a.conditions.All(),
 	}
 	a.mu.Unlock()
 	began := time.Now()

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"runtime"
-	"strconv"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
-	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+	"github.com/muster-cloud/muster/agent/internal/identity"
+	"github.com/muster-cloud/muster/agent/internal/usage"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -55,8 +56,8 @@ func (o *Options) name() error {
 	if o.Credentials != nil && o.Credentials.NodeID() != "" {
 		joined := o.Credentials.NodeID()
 		if o.ID != "" && o.ID != joined {
-			if AtWork(o.StateDir) {
-				return inUse(o.StateDir) // a second agent was started, not the same one with a new name
+			if identity.AtWork(o.StateDir) {
+				return identity.InUseError(o.StateDir) // a second agent was started, not the same one with a new name
 			}
 			return model.InvalidField("id", "this machine joined as node %s, not as %s: omit --id; to rename the node, run muster node forget %s and muster token create with an ADMIN key, then muster agent --id %s --join TOKEN@HOST on this machine", joined, o.ID, joined, o.ID)
 		}
@@ -66,55 +67,16 @@ func (o *Options) name() error {
 	return nil
 }
 
+// AtWork reports whether an agent uses a state directory. It is false if this user may not read the agent's lock.
+func AtWork(dir string) bool { return identity.AtWork(dir) }
+
 // offeredMemory returns the host's memory minus the reserve, in MiB.
 func offeredMemory() (int, error) {
-	total, err := memory("MemTotal")
+	total, err := usage.TotalMemory()
 	if err != nil {
 		return 0, fmt.Errorf("%w; set the memory for instances with --memory", err)
 	}
 	return max(total-max(total/reservePart, leastReserve), 1), nil
-}
-
-// memory returns the value of a line in /proc/meminfo, in MiB.
-func memory(name string) (int, error) {
-	text, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
-		return 0, fmt.Errorf("read the machine's memory: %w", err)
-	}
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 || fields[0] != name+":" {
-			continue
-		}
-		kib, err := strconv.Atoi(fields[1])
-		if err != nil {
-			return 0, fmt.Errorf("read the machine's memory: %w", err)
-		}
-		return kib / 1024, nil
-	}
-	return 0, fmt.Errorf("read the machine's memory: /proc/meminfo has no %s", name)
-}
-
-// reachedAt returns the address and port with which the node registers.
-func (o *Options) reachedAt(listening net.Addr) (string, int, error) {
-	host, text, err := net.SplitHostPort(listening.String())
-	if err != nil {
-		return "", 0, fmt.Errorf("the agent's address %s: %w", listening, err)
-	}
-	port, err := strconv.Atoi(text)
-	if err != nil {
-		return "", 0, fmt.Errorf("the agent's address %s: %w", listening, err)
-	}
-	if o.AdvertisePort != 0 {
-		port = o.AdvertisePort
-	}
-	if o.Advertise != "" {
-		return o.Advertise, port, nil
-	}
-	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
-		return "", 0, model.InvalidField("advertise", "the agent listens on %s, which is not an address that the server can connect to: set the address of the node with --advertise-addr", listening)
-	}
-	return host, port, nil
 }
 
 // limitTotalMemory keeps all instances together within the memory that the node offers. Even if it offers more than
@@ -125,26 +87,35 @@ func (a *Agent) limitTotalMemory(ctx context.Context) {
 		return
 	}
 	ceiling := a.options.MemoryMB
-	if total, err := memory("MemTotal"); err == nil {
+	if total, err := usage.TotalMemory(); err == nil {
 		ceiling = max(min(max(a.options.MemoryMB, total-total/reservePart), total-leastReserve), total/2)
 	}
 	pool.LimitTotalMemory(ctx, a.options.MemoryMB, ceiling)
 }
 
-// measureHardware describes this machine and the file system of a directory. It returns nil if that fails.
-func measureHardware(dir string) *model.Hardware {
-	total, err := memory("MemTotal")
-	if err != nil {
-		return nil
+// unitsInterval is the interval between two examinations of the units in instances. Each starts a process per instance.
+const unitsInterval = time.Minute
+
+// monitorHost looks for problems of the host until ctx ends. The heartbeats report them.
+func (a *Agent) monitorHost(ctx context.Context) error {
+	if host, ok := a.options.Driver.(driver.Health); ok {
+		a.conditions.Poll(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
+			found := host.Problems(ctx)
+			if slices.ContainsFunc(found, isSlowBoot) {
+				a.passDue.Raise() // no event tells that a boot has begun to hang
+			}
+			return append(a.disk.NameUsers(found), a.volumes.FindWithheld()...)
+		})
 	}
-	disk, err := diskreserve.Measure(dir)
-	if err != nil {
-		return nil
+	return nil
+}
+
+func isSlowBoot(condition model.NodeConditionInput) bool { return condition.Code == model.SlowBoot }
+
+// monitorUnits looks for failed units inside instances until ctx ends.
+func (a *Agent) monitorUnits(ctx context.Context) error {
+	if host, ok := a.options.Driver.(driver.Health); ok {
+		a.conditions.Poll(ctx, "units", func() time.Duration { return unitsInterval }, host.FailedUnits)
 	}
-	return &model.Hardware{
-		CPUCount:   runtime.NumCPU(),
-		MemoryMB:   total,
-		DiskMB:     mebibytes(disk.Used + disk.Free),
-		DiskUsedMB: mebibytes(disk.Used),
-	}
+	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
@@ -42,10 +43,10 @@ type world struct {
 	log   logs
 	wrap  func(driver.Driver) driver.Driver // nil: none
 
-	images      agent.Images       // nil: none
-	credentials *agent.Credentials // nil: it has not joined
-	registry    agent.Registry     // nil: the cloud
-	router      agent.Router       // nil: none
+	images      agent.Images             // nil: none
+	credentials *credentials.Credentials // nil: it has not joined
+	registry    agent.Registry           // nil: the cloud
+	router      agent.Router             // nil: none
 	deploy      deploy.Options
 	change      func(*agent.Options) // nil: none
 }

@@ -6,18 +6,19 @@ import (
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/mountcache"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/model"
 )
 
 // fetchMountedFiles downloads the mounted files of a step, and reports whether the step can continue.
-func (a *Agent) fetchMountedFiles(ctx context.Context, step step) bool {
+func (a *Agent) fetchMountedFiles(ctx context.Context, step steps.Step) bool {
 	host, canMount := a.options.Driver.(driver.MountedFiles)
 	server, canServe := a.options.Registry.(artifact.Uploads)
-	if !canMount || !canServe || step.wanted == nil || len(step.wanted.Runtime.MountFiles) == 0 {
+	if !canMount || !canServe || step.Wanted == nil || len(step.Wanted.Runtime.MountFiles) == 0 {
 		return true
 	}
 	return a.downloadFor(ctx, step, "fetching its mounted files", func(ctx context.Context) error {
-		return mountcache.Fetch(ctx, host.MountedFilesDir(), server, step.wanted.Runtime.MountFiles)
+		return mountcache.Fetch(ctx, host.MountedFilesDir(), server, step.Wanted.Runtime.MountFiles)
 	})
 }
 
@@ -32,8 +33,8 @@ func (a *Agent) deleteUnusedMountedFiles(machines []driver.Status) {
 	a.mu.Lock()
 	desired := a.state.desired
 	for _, step := range a.state.busy {
-		if step.wanted != nil {
-			used = append(used, step.wanted.Runtime.MountedFileIDs()...)
+		if step.Wanted != nil {
+			used = append(used, step.Wanted.Runtime.MountedFileIDs()...)
 		}
 	}
 	a.mu.Unlock()

@@ -1,90 +1,82 @@
 package agent
 
 import (
-	"encoding/json"
-	"errors"
+	"context"
+	"net"
 	"net/http"
-	"time"
 
-	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/agent/internal/identity"
+	"github.com/muster-cloud/muster/agent/internal/nudgeport"
 )
-
-const (
-	maxNudge     = 4 << 10 // bytes
-	nudgeTimeout = 5 * time.Second
-)
-
-// nudge is the message of a registry after the desired state of an instance has changed.
-type nudge struct {
-	Instance        model.InstanceID `json:"instance"`
-	DesiredRevision int64            `json:"desiredRevision"`
-	Incarnation     int64            `json:"incarnation"`
-}
 
 // Handler serves the agent's port: nudges, /healthz and /identity. It reveals nothing about the instances on the node.
 func (a *Agent) Handler() http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /instances/{id}/provision", a.provision)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
-	})
-	mux.HandleFunc("GET /identity", a.serveIdentity)
-	return mux
+	return nudgeport.Node{ID: a.options.ID, Identity: a.identity, Nudged: a.fetchUnlessAt}.Handler()
 }
 
-// provision handles a nudge. It only triggers a fetch from the agent's own registry, so the sender need not be trusted.
-func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
-	var notification nudge
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxNudge)).Decode(&notification); err != nil {
-		if _, large := errors.AsType[*http.MaxBytesError](err); large {
-			writeError(w, http.StatusRequestEntityTooLarge, model.Limit, "a notification has at most 4 KiB")
-			return
-		}
-		writeError(w, http.StatusBadRequest, model.Invalid,
-			`a notification is JSON such as {"instance": "i-1", "desiredRevision": 7, "incarnation": 2}`)
-		return
-	}
-	if string(notification.Instance) != r.PathValue("id") {
-		writeError(w, http.StatusBadRequest, model.Invalid, "the path and the body name different instances")
-		return
-	}
-	self, ok := a.identity()
-	if !ok || notification.Incarnation != self.Incarnation {
-		writeError(w, http.StatusConflict, model.Conflict, "this agent has another incarnation: read its registration")
-		return
-	}
+// fetchUnlessAt triggers a fetch, unless the assignments have a revision already.
+func (a *Agent) fetchUnlessAt(revision int64) {
 	a.mu.Lock()
-	hasRevision := a.state.desired != nil && a.state.desired.DesiredRevision == notification.DesiredRevision
+	hasRevision := a.state.desired != nil && a.state.desired.DesiredRevision == revision
 	a.mu.Unlock()
 	if !hasRevision {
 		a.fetchDue.Raise()
 	}
-	w.WriteHeader(http.StatusAccepted)
 }
 
-// serveIdentity returns the IDs and the incarnation of the node.
-func (a *Agent) serveIdentity(w http.ResponseWriter, _ *http.Request) {
-	self, ok := a.identity()
-	if !ok {
-		writeError(w, http.StatusServiceUnavailable, model.Unavailable, "the agent is still starting: try again")
-		return
+func (a *Agent) newPort() *nudgeport.Port {
+	return nudgeport.New(nudgeport.Options{
+		Listen:        a.options.Listen,
+		Listener:      a.options.Listener,
+		Locate:        a.options.Locate,
+		Advertise:     a.options.Advertise,
+		AdvertisePort: a.options.AdvertisePort,
+		AlternatePort: a.options.AlternatePort,
+		Credentials:   a.options.Credentials,
+		Handler:       a.Handler(),
+		Logger:        a.log,
+		Listening:     a.setAddress,
+		MovedPort:     a.movedPort,
+		StorePort:     a.storePort,
+		Vacated:       a.registerDue.Raise,
+	})
+}
+
+// setAddress prepares the registration with a new address.
+func (a *Agent) setAddress(listening net.Addr, addr string, port int) {
+	a.mu.Lock()
+	a.state.addr, a.state.port, a.state.registered = addr, port, false
+	a.mu.Unlock()
+	if a.options.Ready != nil {
+		a.options.Ready(listening)
 	}
-	writeJSON(w, http.StatusOK, struct {
-		UID         model.NodeUID `json:"uid"`
-		ID          model.NodeID  `json:"id"`
-		Incarnation int64         `json:"incarnation"`
-	}{self.UID, a.options.ID, self.Incarnation})
 }
 
-func writeJSON(w http.ResponseWriter, status int, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller may be gone
+// relocate follows a change of the node's address or of its server's use of TLS, and reports whether the node has to
+// register again. Only the goroutine that sends heartbeats calls it.
+func (a *Agent) relocate(ctx context.Context) bool {
+	if !a.port.Relocate(ctx) {
+		return false
+	}
+	a.sessions.HangUp() // the local address of its connection may no longer exist
+	return true
 }
 
-func writeError(w http.ResponseWriter, status int, code model.Code, message string) {
-	writeJSON(w, status, struct {
-		Code    model.Code `json:"code"`
-		Message string     `json:"message"`
-	}{code, message})
+func (a *Agent) storePort(port int) error {
+	return a.state.file.Update(func(self *identity.Identity) { self.Port = port })
+}
+
+// movedPort returns the port to which the agent has moved, now or at an earlier start; 0: it has not.
+func (a *Agent) movedPort() int {
+	if a.options.AlternatePort == 0 {
+		return 0
+	}
+	self, _ := a.identity()
+	return self.Port
+}
+
+// ListenAddress returns where the agent of a state directory listens instead of its default address: the same address
+// with another port if the agent has moved to Options.AlternatePort.
+func ListenAddress(stateDir, address string) string {
+	return nudgeport.WithPort(address, identity.Peek(stateDir).Port)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials/credentialstest"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
@@ -15,13 +16,13 @@ import (
 // playJoined is play for a node that has joined.
 func playJoined(t *testing.T, test func(t *testing.T, w *world)) {
 	t.Helper()
-	g := newGate(t, time.Now())
-	credentials, err := g.join()
+	g := credentialstest.NewGate(t, time.Now())
+	credentials, err := g.Join()
 	if err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, dir: g.dir, host: drivertest.NewHost(), cloud: newCloud(), boot: "boot-1", credentials: credentials}
+		w := &world{t: t, dir: g.Dir, host: drivertest.NewHost(), cloud: newCloud(), boot: "boot-1", credentials: credentials}
 		t.Cleanup(w.host.Close)
 		test(t, w)
 		if t.Failed() {

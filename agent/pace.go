@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/loop"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 // Programs can register services and report their checks hundreds of times a second, and each fetch or report handles
@@ -58,12 +57,4 @@ func (a *Agent) countRegisteredServices() (count int) {
 		}
 	}
 	return count
-}
-
-const firstPause = 500 * time.Millisecond
-
-// newPauses returns the pauses between attempts to reach the server. They vary by random; nil: math/rand/v2's. Callers
-// limit each pause themselves, mostly to the interval of heartbeats, which the server can change.
-func newPauses(random func() float64) *delay.Backoff {
-	return &delay.Backoff{First: firstPause, Max: time.Hour, Jitter: 0.5, Random: random}
 }

@@ -1,18 +1,54 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/deploy"
+	"github.com/muster-cloud/muster/agent/internal/apporder"
+	"github.com/muster-cloud/muster/agent/internal/conditions"
+	"github.com/muster-cloud/muster/agent/internal/diskfull"
 	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/agent/internal/part/sessions"
 	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
+	"github.com/muster-cloud/muster/agent/internal/servicerecords"
+	"github.com/muster-cloud/muster/agent/internal/usage"
 	"github.com/muster-cloud/muster/model"
 )
 
 // partNode is the Node of the packages in internal/part, which document its methods. On Agent they would be public.
 type partNode struct{ a *Agent }
+
+// newParts creates the parts of the agent, in the order of their dependencies.
+func (a *Agent) newParts() {
+	options := a.options
+	a.port = a.newPort()
+	a.conditions = conditions.NewSet(a.registerDue.Raise) // a registered node then sends its heartbeat at once
+	a.records = servicerecords.NewStore(options.StateDir, a.log)
+	a.disk = diskfull.NewGuard(diskfull.Options{Driver: options.Driver, StateDir: options.StateDir, Interval: a.interval})
+	a.usage = usage.NewMonitor(usage.Options{
+		Driver:   options.Driver,
+		StateDir: options.StateDir,
+		Interval: a.interval,
+		Logger:   a.log,
+	})
+	a.traffic = a.newTraffic()
+	a.services = deploy.New(a.deployOptions())
+	a.volumes = a.newVolumes()
+	a.sessions = a.newSessions()
+	host, _ := options.Driver.(apporder.Host)
+	a.order = apporder.NewTracker(apporder.Options{
+		Host:    host,
+		Grace:   cmp.Or(options.Deploy.StopGrace, options.Grace),
+		Reports: a.services.Reports,
+		Logger:  options.Logger,
+	})
+	if host != nil {
+		a.traffic.AddConsumer(a.order)
+	}
+}
 
 func (a *Agent) newVolumes() *volumes.Part {
 	return volumes.New(partNode{a}, volumes.Options{
@@ -98,8 +134,8 @@ func (n partNode) Launches() (all []*model.Assignment) {
 	n.a.mu.Lock()
 	defer n.a.mu.Unlock()
 	for _, s := range n.a.state.busy {
-		if s.wanted != nil {
-			all = append(all, s.wanted)
+		if s.Wanted != nil {
+			all = append(all, s.Wanted)
 		}
 	}
 	return all
@@ -135,7 +171,7 @@ func (n partNode) ServerRoots() (der []byte) {
 }
 
 func (n partNode) SetConditions(subject string, found []model.NodeConditionInput) {
-	n.a.setConditions(subject, found)
+	n.a.conditions.Replace(subject, found)
 }
 
 func (n partNode) ExplainRefusal(ctx context.Context, refusal error) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -19,25 +20,25 @@ type Images interface {
 }
 
 // pullImage downloads the image for a step, and reports whether the step can continue.
-func (a *Agent) pullImage(ctx context.Context, step step) bool {
-	needsImage := step.startsMachine() && step.wanted.ImageDigest != ""
-	if !needsImage || a.options.Images == nil || a.options.Images.Has(step.wanted.ImageDigest) {
+func (a *Agent) pullImage(ctx context.Context, step steps.Step) bool {
+	needsImage := step.StartsMachine() && step.Wanted.ImageDigest != ""
+	if !needsImage || a.options.Images == nil || a.options.Images.Has(step.Wanted.ImageDigest) {
 		return true
 	}
-	return a.downloadFor(ctx, step, "pulling image "+step.wanted.BaseImage, func(ctx context.Context) error {
-		return a.options.Images.Pull(ctx, step.wanted.BaseImage, step.wanted.ImageDigest)
+	return a.downloadFor(ctx, step, "pulling image "+step.Wanted.BaseImage, func(ctx context.Context) error {
+		return a.options.Images.Pull(ctx, step.Wanted.BaseImage, step.Wanted.ImageDigest)
 	})
 }
 
 // downloadFor runs a download for a step, and reports whether the step can continue. Meanwhile, reports have the note.
 // The download is cancelled when the machine is no longer wanted; if it fails, the launch has failed.
-func (a *Agent) downloadFor(ctx context.Context, step step, note string, download func(context.Context) error) bool {
+func (a *Agent) downloadFor(ctx context.Context, step steps.Step, note string, download func(context.Context) error) bool {
 	downloadCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a.mu.Lock()
-	wanted := a.wantedLocked(step.machine)
+	wanted := a.wantedLocked(step.Machine)
 	if wanted {
-		a.state.pulls[step.machine] = pull{cancel: cancel, note: note}
+		a.state.pulls[step.Machine] = pull{cancel: cancel, note: note}
 	}
 	a.mu.Unlock()
 	if !wanted {
@@ -46,11 +47,11 @@ func (a *Agent) downloadFor(ctx context.Context, step step, note string, downloa
 	a.reportDue.Raise()
 	err := download(downloadCtx)
 	a.mu.Lock()
-	delete(a.state.pulls, step.machine)
-	wanted = a.wantedLocked(step.machine)
+	delete(a.state.pulls, step.Machine)
+	wanted = a.wantedLocked(step.Machine)
 	a.mu.Unlock()
 	if err != nil && downloadCtx.Err() == nil {
-		_ = a.recordLaunch(ctx, step.machine, err) // records err, and returns an error only if ctx has ended
+		_ = a.recordLaunch(ctx, step.Machine, err) // records err, and returns an error only if ctx has ended
 	}
 	return err == nil && wanted
 }
@@ -119,8 +120,8 @@ func (a *Agent) retireUnusedImages(machines []driver.Status) (remove func() erro
 		}
 	}
 	for _, step := range a.state.busy {
-		if step.wanted != nil {
-			used[step.wanted.ImageDigest] = true
+		if step.Wanted != nil {
+			used[step.Wanted.ImageDigest] = true
 		}
 	}
 	a.mu.Unlock()

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/identity"
+	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
@@ -36,7 +39,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 	// Steps in progress get up to finishTimeout, so that no half-created machine remains.
 	stepCtx, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
-	var steps sync.WaitGroup
+	var running sync.WaitGroup
 	slots := make(chan struct{}, a.options.Parallel)
 	drainTimer := time.AfterFunc(longestWait, a.passDue.Raise)
 	drainTimer.Stop() // until a machine drains
@@ -44,7 +47,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 	recordsTimer := time.AfterFunc(longestWait, a.passDue.Raise)
 	recordsTimer.Stop() // until records wait
 	defer recordsTimer.Stop()
-	retry := newPauses(a.options.Random)
+	retry := loop.NewPauses(a.options.Random)
 	for a.passDue.Wait(ctx) {
 		due, drain, deleteImages, err := a.planPass(ctx)
 		if err != nil {
@@ -60,26 +63,26 @@ func (a *Agent) reconcile(ctx context.Context) error {
 		if drain > 0 {
 			drainTimer.Reset(drain)
 		}
-		if wait := a.storeRecordsIfDue(); wait > 0 {
+		if wait := a.records.FlushIfDue(); wait > 0 {
 			recordsTimer.Reset(wait)
 		}
-		steps.Go(func() {
+		running.Go(func() {
 			if err := deleteImages(); err != nil {
 				a.options.Logger.Warn("an unused image could not be deleted", "node", a.options.ID, "err", err)
 			}
 		})
-		steps.Go(a.volumes.PlanRemoval(stepCtx))
+		running.Go(a.volumes.PlanRemoval(stepCtx))
 		for disk, step := range due {
-			steps.Go(func() { a.runStep(ctx, stepCtx, slots, disk, step) })
+			running.Go(func() { a.runStep(ctx, stepCtx, slots, disk, step) })
 		}
 		if a.claimLaunchPoll() {
-			steps.Go(func() { a.pollEarlierLaunch(ctx) })
+			running.Go(func() { a.pollEarlierLaunch(ctx) })
 		}
 	}
-	a.storeRecords()
+	a.records.Flush()
 	finished := make(chan struct{})
 	go func() {
-		steps.Wait()
+		running.Wait()
 		close(finished)
 	}()
 	select {
@@ -95,7 +98,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 // until the next machine has drained; 0: none drains. deleteImages deletes the files of unused images.
 func (a *Agent) planPass(
 	ctx context.Context,
-) (due map[string]step, drain time.Duration, deleteImages func() error, err error) {
+) (due map[string]steps.Step, drain time.Duration, deleteImages func() error, err error) {
 	a.mu.Lock()
 	wasBusy := maps.Clone(a.state.busy) // before listing: the list may be older than the end of a step
 	a.mu.Unlock()
@@ -111,7 +114,7 @@ func (a *Agent) planPass(
 	if reviveChanged {
 		a.storeMachinesToRevive()
 	}
-	_ = a.state.file.flush() // the first failure has been logged
+	_ = a.state.file.Flush() // the first failure has been logged
 	if len(due) > 0 {
 		a.reportDue.Raise()
 	}
@@ -143,41 +146,41 @@ func (a *Agent) pollEarlierLaunch(ctx context.Context) {
 // chooseSteps returns the steps that are due. drain is the time until the next machine has drained; 0: none drains.
 // reviveChanged reports whether fewer machines have to be started again than before.
 func (a *Agent) chooseSteps(
-	machines []driver.Status, wasBusy map[string]step,
-) (due map[string]step, drain time.Duration, reviveChanged bool) {
+	machines []driver.Status, wasBusy map[string]steps.Step,
+) (due map[string]steps.Step, drain time.Duration, reviveChanged bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	due = map[string]step{}
+	due = map[string]steps.Step{}
 	a.state.preparing = false
-	groups := groupByDisk(a.state.desired, machines)
+	groups := steps.GroupByDisk(a.state.desired, machines)
 	for disk, group := range groups {
 		if _, busy := wasBusy[disk]; busy {
 			continue
 		}
-		a.state.preparing = a.state.preparing || group.isPreparing()
-		action, name := group.nextAction(a.marksLocked())
-		if action == nothing {
+		a.state.preparing = a.state.preparing || group.IsPreparing()
+		action, name := group.NextAction(a.marksLocked())
+		if action == steps.Nothing {
 			continue
 		}
-		draining, left := group.drainingMachine(a.marksLocked(), a.state.fetched)
+		draining, left := group.DrainingMachine(a.marksLocked(), a.state.fetched)
 		if draining != nil && draining.Spec.Machine == name {
 			if drain == 0 || left < drain {
 				drain = left
 			}
 			continue
 		}
-		next := step{
-			verb:     action,
-			machine:  name,
-			graceful: group.needsGracefulStop(name),
-			grace:    group.stopGrace(a.options.Grace),
-			volumes:  group.writableVolumes(),
-			newDisk:  len(group.machines) == 0,
+		next := steps.Step{
+			Verb:     action,
+			Machine:  name,
+			Graceful: group.NeedsGracefulStop(name),
+			Grace:    group.StopGrace(a.options.Grace),
+			Volumes:  group.WritableVolumes(),
+			NewDisk:  len(group.Machines) == 0,
 		}
-		if next.startsMachine() {
-			next.wanted = group.wanted
-			next.subnet = a.state.desired.Subnet
-			next.epoch = a.state.desired.Epoch
+		if next.StartsMachine() {
+			next.Wanted = group.Wanted
+			next.Subnet = a.state.desired.Subnet
+			next.Epoch = a.state.desired.Epoch
 		}
 		a.state.busy[disk] = next
 		due[disk] = next
@@ -185,29 +188,29 @@ func (a *Agent) chooseSteps(
 	return due, drain, a.pruneMarksLocked(groups)
 }
 
-func (a *Agent) marksLocked() marks {
-	return marks{
-		failed: a.state.failed,
-		remove: a.state.remove,
-		revive: a.state.revive,
-		past:   a.state.past,
+func (a *Agent) marksLocked() steps.Marks {
+	return steps.Marks{
+		Failed: a.state.failed,
+		Remove: a.state.remove,
+		Revive: a.state.revive,
+		Past:   a.state.past,
 	}
 }
 
 // pruneMarksLocked removes marks that are no longer needed, and reports whether fewer machines have to be started
 // again.
-func (a *Agent) pruneMarksLocked(groups map[string]*diskGroup) bool {
+func (a *Agent) pruneMarksLocked(groups map[string]*steps.Group) bool {
 	exists := map[string]bool{}
 	reviving := map[string]bool{}
 	for _, group := range groups {
-		for _, machine := range group.machines {
+		for _, machine := range group.Machines {
 			exists[machine.Spec.Machine] = true
-			reviving[machine.Spec.Machine] = machine.State != driver.Running && group.shouldRevive(machine)
+			reviving[machine.Spec.Machine] = machine.State != driver.Running && group.ShouldRevive(machine)
 		}
 	}
 	for name := range a.state.remove {
-		group := groups[diskOf(name)]
-		wanted := group != nil && group.wanted != nil
+		group := groups[steps.DiskOf(name)]
+		wanted := group != nil && group.Wanted != nil
 		if !exists[name] && !wanted {
 			delete(a.state.remove, name)
 		}
@@ -222,7 +225,7 @@ func (a *Agent) pruneMarksLocked(groups map[string]*diskGroup) bool {
 
 // storeMachinesToRevive stores which machines still have to be started again.
 func (a *Agent) storeMachinesToRevive() {
-	err := a.state.file.update(func(self *identity) {
+	err := a.state.file.Update(func(self *identity.Identity) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		self.Revive = slices.Sorted(maps.Keys(a.state.revive))

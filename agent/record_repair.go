@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -31,7 +32,7 @@ func (a *Agent) repairRecords(ctx context.Context, machines []driver.Status) []d
 				". Restart the instance, or terminate it if it is no longer needed",
 		})
 	}
-	a.setConditions("records", found)
+	a.conditions.Replace("records", found)
 	if !repaired {
 		return machines
 	}
@@ -57,7 +58,7 @@ func (a *Agent) repairRecord(ctx context.Context, machine string) error {
 	if i < 0 {
 		return errors.New("the server has no such instance on this node")
 	}
-	spec, err := specOf(step{wanted: desired.Instances[i], subnet: desired.Subnet, epoch: desired.Epoch})
+	spec, err := steps.SpecOf(steps.Step{Wanted: desired.Instances[i], Subnet: desired.Subnet, Epoch: desired.Epoch})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
+	"github.com/muster-cloud/muster/agent/credentials/credentialstest"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/model"
@@ -41,7 +42,7 @@ func TestAgent_ReadsTheCopyOfDamagedCredentials(t *testing.T) {
 		for kind, text := range map[string]string{"empty": "", "zeros": "\x00\x00\x00", "another": "{}"} {
 			t.Run(name+" "+kind, func(t *testing.T) {
 				play(t, func(t *testing.T, w *world) {
-					had, _ := joinedNode(t, w.dir, newCA(t, time.Now()))
+					had, _ := joinedNode(t, w.dir, credentialstest.NewCA(t, time.Now()))
 					w.credentials = had
 					w.start().stop() // makes the copy
 					file := filepath.Join(w.dir, name)
@@ -52,7 +53,7 @@ func TestAgent_ReadsTheCopyOfDamagedCredentials(t *testing.T) {
 					if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 						t.Fatal(err)
 					}
-					if w.credentials, err = agent.OpenCredentials(w.dir); err != nil {
+					if w.credentials, err = credentials.Open(w.dir); err != nil {
 						t.Fatal(err)
 					}
 					if w.credentials.Key() != had.Key() || w.credentials.UID() != had.UID() || w.credentials.Server() != had.Server() {

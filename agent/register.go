@@ -3,6 +3,9 @@ package agent
 import (
 	"context"
 
+	"github.com/muster-cloud/muster/agent/credentials"
+	"github.com/muster-cloud/muster/agent/internal/identity"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,7 +28,7 @@ func (a *Agent) keepRegistered(ctx context.Context) error {
 // register registers the node, and retries until the registry accepts it. It returns an error if retries are useless,
 // and nil when ctx ends.
 func (a *Agent) register(ctx context.Context, isFirst bool) error {
-	retry := newPauses(a.options.Random)
+	retry := loop.NewPauses(a.options.Random)
 	failures := a.newFailureLog("the node is not registered yet")
 	for {
 		if a.atOtherCluster() && !delay.Sleep(ctx, a.jittered(otherClusterPause)) {
@@ -115,12 +118,12 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 // storeIdentity stores the IDs that the registry has given to this node. If the disk is full, the agent continues and
 // writes them later.
 func (a *Agent) storeIdentity(uid model.NodeUID, cluster, epoch string) {
-	a.options.Credentials.registeredIn(cluster)
+	a.options.Credentials.SetCluster(cluster)
 	self, _ := a.identity()
 	if self.UID == uid && self.ClusterUID == cluster && self.Epoch == epoch {
 		return
 	}
-	err := a.state.file.update(func(stored *identity) {
+	err := a.state.file.Update(func(stored *identity.Identity) {
 		stored.UID = uid
 		stored.ClusterUID = cluster
 		stored.Epoch = epoch
@@ -149,4 +152,12 @@ func (a *Agent) isRegistered() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.state.registered
+}
+
+// renewCertificate keeps the certificate of a node that has joined valid, until ctx ends.
+func (a *Agent) renewCertificate(ctx context.Context) error {
+	if registry, ok := a.options.Registry.(credentials.Renewer); ok && a.options.Credentials != nil {
+		a.options.Credentials.KeepRenewed(ctx, registry, a.options.Random, a.log)
+	}
+	return nil
 }

@@ -56,7 +56,7 @@ func (a *Agent) isMisconfigured(err error) bool {
 }
 
 func (a *Agent) newFailureLog(text string) *loop.FailureLog {
-	return loop.NewFailureLog(a.options.Logger.With("node", a.options.ID), text)
+	return loop.NewFailureLog(a.log, text)
 }
 
 // runWhenDue runs call each time that due is raised, and retries until it succeeds. It returns an error when the agent
@@ -64,7 +64,7 @@ func (a *Agent) newFailureLog(text string) *loop.FailureLog {
 func (a *Agent) runWhenDue(
 	ctx context.Context, due loop.Signal, failure string, call func(context.Context) error,
 ) error {
-	retry := newPauses(a.options.Random)
+	retry := loop.NewPauses(a.options.Random)
 	unknownNodeErrors := 0
 	failures := a.newFailureLog(failure)
 	for due.Wait(ctx) {

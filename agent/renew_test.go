@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
+	"github.com/muster-cloud/muster/agent/credentials/credentialstest"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/keyfile"
 	"github.com/muster-cloud/muster/model"
@@ -55,7 +56,7 @@ func (i *issuer) RenewCertificate(_ context.Context, csr string) (*model.Certifi
 	if pin, err := auth.PinOfKey(public); err != nil || pin != i.key {
 		i.t.Errorf("the request is of another key: %v", err)
 	}
-	leaf, err := i.ca.Issue(auth.Wish{Public: public, Identity: auth.NodeIdentity(clusterUID, "n-1")}, time.Now())
+	leaf, err := i.ca.Issue(auth.Wish{Public: public, Identity: auth.NodeIdentity(credentialstest.ClusterUID, "n-1")}, time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -65,18 +66,18 @@ func (i *issuer) RenewCertificate(_ context.Context, csr string) (*model.Certifi
 }
 
 // joinedNode writes what a node has that has just joined.
-func joinedNode(t *testing.T, dir string, ca *auth.CA) (*agent.Credentials, auth.Pin) {
+func joinedNode(t *testing.T, dir string, ca *auth.CA) (*credentials.Credentials, auth.Pin) {
 	t.Helper()
 	return joinedNodeAt(t, dir, ca, time.Now())
 }
 
-func joinedNodeAt(t *testing.T, dir string, ca *auth.CA, at time.Time) (*agent.Credentials, auth.Pin) {
+func joinedNodeAt(t *testing.T, dir string, ca *auth.CA, at time.Time) (*credentials.Credentials, auth.Pin) {
 	t.Helper()
 	key, err := auth.NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	leaf, err := ca.Issue(auth.Wish{Public: key.Public(), Identity: auth.NodeIdentity(clusterUID, "n-1")}, at)
+	leaf, err := ca.Issue(auth.Wish{Public: key.Public(), Identity: auth.NodeIdentity(credentialstest.ClusterUID, "n-1")}, at)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +97,7 @@ func joinedNodeAt(t *testing.T, dir string, ca *auth.CA, at time.Time) (*agent.C
 			t.Fatal(err)
 		}
 	}
-	c, err := agent.OpenCredentials(dir)
+	c, err := credentials.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +108,7 @@ func TestAgent_RenewsItsCertificate(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		const day = 24 * time.Hour
 		w.cloud.interval = time.Hour // twenty days of beats
-		ca := newCA(t, time.Now())
+		ca := credentialstest.NewCA(t, time.Now())
 		i := &issuer{cloud: w.cloud, t: t, ca: ca}
 		w.registry = i
 		w.credentials, i.key = joinedNode(t, w.dir, ca)
@@ -137,7 +138,7 @@ func TestAgent_RenewsItsCertificate(t *testing.T) {
 		if roots := len(w.credentials.Trust().Roots); roots != 2 {
 			t.Errorf("it trusts %d authorities", roots)
 		}
-		again, err := agent.OpenCredentials(w.dir)
+		again, err := credentials.Open(w.dir)
 		if err != nil || len(again.Trust().Roots) != 2 {
 			t.Errorf("after a restart it trusts others: %v", err)
 		}
@@ -156,7 +157,7 @@ func TestAgent_RenewsItsCertificate(t *testing.T) {
 func TestAgent_RenewsWhatIsNotValidYet(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.interval = time.Hour
-		ca := newCA(t, time.Now())
+		ca := credentialstest.NewCA(t, time.Now())
 		i := &issuer{cloud: w.cloud, t: t, ca: ca}
 		w.registry = i
 		w.credentials, i.key = joinedNodeAt(t, w.dir, ca, time.Now().AddDate(1, 0, 0))
@@ -175,7 +176,7 @@ func TestAgent_RenewsWhatIsNotValidYet(t *testing.T) {
 func TestAgent_KeepsItsCertificateRatherThanAForeignOne(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.interval = time.Hour
-		ca := newCA(t, time.Now())
+		ca := credentialstest.NewCA(t, time.Now())
 		i := &issuer{cloud: w.cloud, t: t, ca: ca}
 		w.registry = i
 		w.credentials, i.key = joinedNode(t, w.dir, ca)
@@ -191,7 +192,7 @@ func TestAgent_KeepsItsCertificateRatherThanAForeignOne(t *testing.T) {
 		w.start()
 		pass(21 * 24 * time.Hour)
 		after, err := os.ReadFile(filepath.Join(w.dir, "node.crt"))
-		if err != nil || string(after) != string(before) || w.credentials.Trust().ClusterUID() != clusterUID {
+		if err != nil || string(after) != string(before) || w.credentials.Trust().ClusterUID() != credentialstest.ClusterUID {
 			t.Errorf("it took a certificate of another cluster: %v", err)
 		}
 		if i.asked() == 0 {

@@ -2,18 +2,22 @@ package agent
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/protocol/nodelink"
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/reporting"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/model"
 )
 
 // sendReports sends a report to the registry whenever the state of the node may have changed. A report that failed is
 // not sent again: the next one has the newest state.
 func (a *Agent) sendReports(ctx context.Context) error {
-	return a.runWhenDue(ctx, a.reportDue.signal, "a report failed", a.rateLimited(a.sendReport, a.reportAwaited))
+	return a.runWhenDue(ctx, a.reportDue.Signal, "a report failed", a.rateLimited(a.sendReport, a.reportAwaited))
 }
 
 // sendReport sends a report, unless the registry has already accepted the same one.
@@ -31,7 +35,7 @@ func (a *Agent) sendReport(ctx context.Context) error {
 	a.mu.Lock()
 	isRefreshDue = isRefreshDue || a.state.accepted == nil
 	if !isRefreshDue {
-		keepPassedRuns(a.state.accepted, report)
+		reporting.KeepPassedRuns(a.state.accepted, report)
 	}
 	if reflect.DeepEqual(a.state.accepted, report) {
 		a.mu.Unlock()
@@ -68,7 +72,7 @@ func (a *Agent) sendReport(ctx context.Context) error {
 func (a *Agent) nextReport(ctx context.Context) (_ *model.ReportInstancesInput, isRefreshDue bool, err error) {
 	refreshInterval := refreshBeats * a.interval()
 	a.mu.Lock()
-	machine := a.reportDue.take() // under mu: see applyServices
+	machine := a.reportDue.Take() // under mu: see applyServices
 	accepted, applied := a.state.accepted, a.state.fromServer(a.state.applied)
 	isRefreshDue = accepted == nil || time.Since(a.state.reportedAt) >= refreshInterval
 	a.mu.Unlock()
@@ -92,7 +96,7 @@ func (a *Agent) withPresentServices(accepted *model.ReportInstancesInput, machin
 	report := new(*accepted)
 	report.Instances = slices.Clone(accepted.Instances)
 	report.Instances[k].Services = a.services.Reports(machine)
-	if _, total := measureCheckOutputs(report.Instances); total > maxCheckOutputs {
+	if _, total := reporting.MeasureCheckOutputs(report.Instances); total > reporting.MaxCheckOutputs {
 		return nil
 	}
 	a.addServiceRecords(report.Instances, machine)
@@ -102,26 +106,55 @@ func (a *Agent) withPresentServices(accepted *model.ReportInstancesInput, machin
 // refreshBeats is the number of heartbeats after which new runs of checks that still pass are reported.
 const refreshBeats = 6
 
-// keepPassedRuns gives the instances of a report their services from the accepted one, if those differ only by new runs
-// of checks that still pass. Each run has another time and often another output.
-func keepPassedRuns(accepted, report *model.ReportInstancesInput) {
-	previous := make(map[string][]model.ServiceReportInput, len(accepted.Instances))
-	for _, instance := range accepted.Instances {
-		previous[instance.Machine] = instance.Services
+// buildReport returns a report on the whole node, without the fields that identify the node.
+func (a *Agent) buildReport(ctx context.Context) (*model.ReportInstancesInput, error) {
+	self, _ := a.identity()
+	a.mu.Lock() // before listing: later changes trigger another report
+	applied := a.state.fromServer(a.state.applied)
+	results := a.volumes.TaskResults()
+	source := reporting.Source{
+		Desired: a.state.fromServer(a.state.desired),
+		Fetched: a.state.fetched,
+		Busy:    maps.Clone(a.state.busy),
+		Notes:   a.notesLocked(),
+		Former:  self.Former,
+		Marks: steps.Marks{
+			Failed: maps.Clone(a.state.failed),
+			Remove: maps.Clone(a.state.remove),
+			Revive: maps.Clone(a.state.revive),
+			Past:   a.state.past,
+		},
 	}
-	for k := range report.Instances {
-		instance := &report.Instances[k]
-		if nodelink.SameServices(previous[instance.Machine], instance.Services, sameButPassedRuns) {
-			instance.Services = previous[instance.Machine]
+	a.mu.Unlock()
+	machines, err := a.options.Driver.List(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the instances: %w", err)
+	}
+	report := &model.ReportInstancesInput{Instances: reporting.TruncateOutputs(source.Reports(machines)), VolumeTasks: results}
+	// restic may have been installed, or the server upgraded, since the node registered.
+	report.Features = a.features()
+	a.services.AddReports(report.Instances)
+	reporting.TruncateCheckOutputs(report.Instances)
+	a.addServiceRecords(report.Instances, "")
+	// Only the revision that the manager of services knows: if a service is missing in the report, it counts as
+	// removed.
+	if applied != nil {
+		report.Epoch, report.AppliedRevision = applied.Epoch, applied.DesiredRevision
+	}
+	if host, ok := a.options.Driver.(driver.Images); ok {
+		if report.Images, err = host.Images(ctx); err != nil {
+			return nil, fmt.Errorf("list the images: %w", err)
 		}
+		// With more, the registry would reject the whole report.
+		report.Images = report.Images[:min(len(report.Images), model.MaxImages)]
 	}
+	return report, a.volumes.AddToReport(ctx, report, machines)
 }
 
-// sameButPassedRuns reports whether two results are equal, apart from the time and the output of a run that has passed.
-func sameButPassedRuns(a, b model.CheckResult) bool {
-	haveRun := a.At != nil && b.At != nil // an adopted check is OK before its first run
-	if a.Status == model.CheckOK && haveRun {
-		a.At, a.Output = b.At, b.Output
-	}
-	return nodelink.SameCheck(a, b)
+// addServiceRecords adds the records to the reported services, of all machines or only of one.
+func (a *Agent) addServiceRecords(reports []model.InstanceReportInput, onlyMachine string) {
+	a.mu.Lock()
+	hasAssignments := a.state.fromServer(a.state.applied) != nil
+	a.mu.Unlock()
+	a.records.AddTo(reports, onlyMachine, hasAssignments)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials/credentialstest"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
@@ -17,24 +18,24 @@ import (
 // A node that joins anew is another one to the registry. What runs on it runs on, and is
 // reported as nothing that this registry assigned.
 func TestAgent_JoinsAnewWithWhatRuns(t *testing.T) {
-	g := newGate(t, time.Now())
-	first, err := g.join()
+	g := credentialstest.NewGate(t, time.Now())
+	first, err := g.Join()
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := g.token
-	g.token = auth.JoinToken{ID: "t-2", Secret: auth.NewSecret(), Pin: g.ca.Pin()}
-	g.answer = func(_ int, csr string) (int, string) { return 200, g.admit(csr, "n-2") }
-	second, err := g.join()
+	old := g.Token
+	g.Token = auth.JoinToken{ID: "t-2", Secret: auth.NewSecret(), Pin: g.CA.Pin()}
+	g.Answer = func(_ int, csr string) (int, string) { return 200, g.Admit(csr, "n-2") }
+	second, err := g.Join()
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.token = old // as the unit still has it
-	if again, err := g.join(); err != nil || again.UID() != "n-2" || g.requests() != 2 {
+	g.Token = old // as the unit still has it
+	if again, err := g.Join(); err != nil || again.UID() != "n-2" || g.Requests() != 2 {
 		t.Errorf("by the token from before the last it joined once more, as %s: %v", again.UID(), err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, dir: g.dir, host: drivertest.NewHost(), cloud: newCloud(), boot: "boot-1"}
+		w := &world{t: t, dir: g.Dir, host: drivertest.NewHost(), cloud: newCloud(), boot: "boot-1"}
 		t.Cleanup(w.host.Close)
 		w.credentials = first
 		a := w.start()

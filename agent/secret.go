@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
@@ -18,7 +19,7 @@ type secretSource interface {
 
 // fetchSecrets downloads the secrets of a step, and reports whether the step can continue. The driver has them until
 // discardSecrets.
-func (a *Agent) fetchSecrets(ctx context.Context, step step) bool {
+func (a *Agent) fetchSecrets(ctx context.Context, step steps.Step) bool {
 	host, canMount := a.options.Driver.(driver.Secrets)
 	server, canServe := a.options.Registry.(secretSource)
 	needed := secretsOf(step)
@@ -32,18 +33,18 @@ func (a *Agent) fetchSecrets(ctx context.Context, step step) bool {
 				return fmt.Errorf("fetch the secret %s: %w", mount.Path, err)
 			}
 		}
-		host.SetSecrets(step.machine, values)
+		host.SetSecrets(step.Machine, values)
 		return nil
 	})
 }
 
 // secretsOf returns the secrets that a step needs. Only a new disk needs the user data.
-func secretsOf(step step) []model.SecretMount {
-	if step.wanted == nil {
+func secretsOf(step steps.Step) []model.SecretMount {
+	if step.Wanted == nil {
 		return nil
 	}
-	secrets := slices.Clone(step.wanted.Runtime.SecretMounts())
-	if first := step.wanted.FirstBoot; step.newDisk && first != nil && first.UserDataID != "" {
+	secrets := slices.Clone(step.Wanted.Runtime.SecretMounts())
+	if first := step.Wanted.FirstBoot; step.NewDisk && first != nil && first.UserDataID != "" {
 		secrets = append(secrets, model.SecretMount{Path: "user-data", ID: first.UserDataID})
 	}
 	return secrets
@@ -63,8 +64,8 @@ func (a *Agent) fetchSecret(ctx context.Context, server secretSource, id string)
 	}
 }
 
-func (a *Agent) discardSecrets(step step) {
+func (a *Agent) discardSecrets(step steps.Step) {
 	if host, ok := a.options.Driver.(driver.Secrets); ok {
-		host.SetSecrets(step.machine, nil)
+		host.SetSecrets(step.Machine, nil)
 	}
 }

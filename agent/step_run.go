@@ -1,20 +1,17 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/netip"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/internal/sys/delay"
-	"github.com/muster-cloud/muster/model"
 )
 
 // runStep takes a step as soon as a slot is free, and then releases its disk; after a failure, it pauses first.
-func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk string, step step) {
+func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk string, step steps.Step) {
 	defer func() {
 		a.mu.Lock()
 		delete(a.state.busy, disk)
@@ -27,7 +24,7 @@ func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk 
 	if !a.prepareStep(ctx, step) {
 		return
 	}
-	allowPauses, err := a.volumes.HoldOffPauses(ctx, step.volumes)
+	allowPauses, err := a.volumes.HoldOffPauses(ctx, step.Volumes)
 	if err != nil {
 		return
 	}
@@ -35,7 +32,7 @@ func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk 
 	if !a.fillRoot(ctx, step) || !a.fillVolumes(ctx, step) {
 		return
 	}
-	if step.verb == stop { // it only waits, and a slow shutdown must not hold launches up
+	if step.Verb == steps.Stop { // it only waits, and a slow shutdown must not hold launches up
 		slots = make(chan struct{}, 1)
 	}
 	select {
@@ -45,80 +42,80 @@ func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk 
 	}
 	// While the step waited for its slot, a disk may have gone or the instance may have been stopped. The next pass then
 	// finds out.
-	confirmed, _ := a.volumes.PrepareLaunch(ctx, step.wanted, step.verb == relaunch)
-	isOutdated := step.startsMachine() && !a.wants(step.machine)
+	confirmed, _ := a.volumes.PrepareLaunch(ctx, step.Wanted, step.Verb == steps.Relaunch)
+	isOutdated := step.StartsMachine() && !a.wants(step.Machine)
 	if !confirmed || isOutdated || ctx.Err() != nil {
 		<-slots
 		return
 	}
 	began := time.Now()
-	a.options.Reached.Reached(step.verb.chosen(), step.machine)
+	a.options.Reached.Reached(step.Verb.Chosen(), step.Machine)
 	err = a.callDriver(ctx, stepCtx, step)
-	a.options.Reached.Reached(step.verb.done(), step.machine)
+	a.options.Reached.Reached(step.Verb.Done(), step.Machine)
 	<-slots
 	allowPauses() // a step that keeps failing must not hold a backup up
 	switch {
 	case err == nil:
-		a.options.Logger.Info("done", "step", step.verb, "machine", step.machine, "took", time.Since(began))
+		a.options.Logger.Info("done", "step", step.Verb, "machine", step.Machine, "took", time.Since(began))
 	case ctx.Err() == nil:
-		a.options.Logger.Warn("a step failed", "step", step.verb, "machine", step.machine, "err", err)
+		a.options.Logger.Warn("a step failed", "step", step.Verb, "machine", step.Machine, "err", err)
 		delay.Sleep(ctx, stepPause)
 	}
 }
 
 // prepareStep downloads what a step needs and waits for its preconditions. It reports whether the step can continue.
-func (a *Agent) prepareStep(ctx context.Context, step step) bool {
+func (a *Agent) prepareStep(ctx context.Context, step steps.Step) bool {
 	return a.pullImage(ctx, step) &&
 		a.fetchMountedFiles(ctx, step) &&
 		a.fetchSecrets(ctx, step) &&
 		a.awaitVolumes(ctx, step) &&
-		a.order.AwaitDependencies(ctx, step.wanted) &&
-		a.awaitTurn(ctx, step) &&
-		a.traffic.AwaitConfinement(ctx, step.wanted)
+		a.order.AwaitDependencies(ctx, step.Wanted) &&
+		(step.Verb != steps.Relaunch || a.disk.AwaitTurn(ctx, step.Wanted)) &&
+		a.traffic.AwaitConfinement(ctx, step.Wanted)
 }
 
 // callDriver performs the action of a step. If a launch cannot be attempted, the instance has failed. That is recorded,
 // and is no error, because the launch must not be retried.
-func (a *Agent) callDriver(ctx, stepCtx context.Context, step step) error {
-	switch step.verb {
-	case stop:
+func (a *Agent) callDriver(ctx, stepCtx context.Context, step steps.Step) error {
+	switch step.Verb {
+	case steps.Stop:
 		// This stops waiting when the agent ends. The instance has received the signal, and the next agent continues.
-		_, err := a.options.Driver.Stop(ctx, step.machine, step.grace)
+		_, err := a.options.Driver.Stop(ctx, step.Machine, step.Grace)
 		if errors.Is(err, driver.ErrNotFound) {
 			return nil
 		}
 		return err
-	case remove:
-		if step.graceful {
-			if _, err := a.options.Driver.Stop(ctx, step.machine, step.grace); err != nil && ctx.Err() != nil {
+	case steps.Remove:
+		if step.Graceful {
+			if _, err := a.options.Driver.Stop(ctx, step.Machine, step.Grace); err != nil && ctx.Err() != nil {
 				return err // after other errors, Remove kills it
 			}
 		}
 		removeCtx, cancel := context.WithTimeout(stepCtx, removeTimeout)
 		defer cancel()
-		return a.options.Driver.Remove(removeCtx, step.machine)
-	case launch:
-		a.traffic.AwaitDirectory(ctx, step.wanted)
+		return a.options.Driver.Remove(removeCtx, step.Machine)
+	case steps.Launch:
+		a.traffic.AwaitDirectory(ctx, step.Wanted)
 		launchCtx, cancel := context.WithTimeout(stepCtx, launchTimeout)
 		defer cancel()
-		spec, err := specOf(step)
+		spec, err := steps.SpecOf(step)
 		if err == nil {
-			err = a.checkAbilities(step.wanted)
+			err = a.checkAbilities(step.Wanted)
 		}
 		if err == nil {
 			_, err = a.options.Driver.Launch(launchCtx, spec)
 		}
-		return a.recordLaunch(stepCtx, step.machine, err)
-	case relaunch:
-		a.makeRoomForRelaunch()
+		return a.recordLaunch(stepCtx, step.Machine, err)
+	case steps.Relaunch:
+		a.disk.MakeRoomForRelaunch()
 		launchCtx, cancel := context.WithTimeout(stepCtx, launchTimeout)
 		defer cancel()
 		relauncher, ok := a.options.Driver.(Relauncher)
 		err := errors.New("the host was restarted: start the instance again")
 		if ok {
-			_, err = relauncher.Relaunch(launchCtx, step.machine)
+			_, err = relauncher.Relaunch(launchCtx, step.Machine)
 		}
-		return a.recordLaunch(stepCtx, step.machine, err)
+		return a.recordLaunch(stepCtx, step.Machine, err)
 	}
 	return nil
 }
@@ -140,50 +137,4 @@ func (a *Agent) recordLaunch(stepCtx context.Context, machine string, err error)
 		a.storeMachinesToRevive()
 	}
 	return nil
-}
-
-// specOf returns the driver's specification for an assignment.
-func specOf(step step) (driver.Spec, error) {
-	assignment := step.wanted
-	spec := driver.Spec{
-		Machine:      assignment.Machine,
-		Disk:         diskOf(assignment.Machine),
-		Instance:     string(assignment.ID),
-		Generation:   assignment.Generation,
-		Epoch:        step.epoch,
-		Hostname:     assignment.Name,
-		Image:        assignment.BaseImage,
-		ImageDigest:  assignment.ImageDigest,
-		Command:      assignment.Command,
-		Env:          assignment.Env,
-		CPUPercent:   assignment.CPULimit,
-		MemoryMB:     assignment.MemLimitMB,
-		Volumes:      assignment.Volumes,
-		DiskLimitMB:  assignment.DiskLimitMB,
-		Entrypoint:   assignment.Entrypoint,
-		Idle:         assignment.Idle,
-		Capabilities: assignment.Capabilities,
-		Lease:        assignment.Lease,
-		Runtime:      assignment.Runtime,
-		Project:      assignment.Project,
-		App:          assignment.App,
-		FirstBoot:    assignment.FirstBoot,
-		Rescue:       assignment.Rescue,
-		Nesting:      assignment.Nesting,
-	}
-	if assignment.Root != nil {
-		spec.Root = assignment.Root
-		_, spec.Volumes = model.SplitRoot(assignment.Volumes)
-	}
-	spec.Hostname = cmp.Or(spec.Hostname, string(assignment.ID))
-	if assignment.Addr == "" {
-		return spec, nil
-	}
-	subnet, err := netip.ParsePrefix(step.subnet)
-	if err != nil {
-		return spec, fmt.Errorf("the node's subnet %q is not a network: %w", step.subnet, err)
-	}
-	spec.Addr = fmt.Sprintf("%s/%d", assignment.Addr, subnet.Bits())
-	spec.Gateway = subnet.Masked().Addr().Next().String()
-	return spec, nil
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
@@ -18,7 +18,7 @@ import (
 type moving struct {
 	t    *testing.T
 	dir  string
-	node *agent.Credentials
+	node *credentials.Credentials
 	of   string // the node's state directory
 }
 
@@ -57,7 +57,7 @@ func (m *moving) join(s *server.Server) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if m.node, err = agent.Join(m.t.Context(), agent.JoinOptions{StateDir: m.of, ID: "node-a", Join: join}); err != nil {
+	if m.node, err = credentials.Join(m.t.Context(), credentials.JoinOptions{StateDir: m.of, ID: "node-a", Join: join}); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -78,7 +78,7 @@ func (m *moving) follow(s *server.Server, secure bool) {
 	if err := m.node.MoveTo(m.t.Context(), s.URL(), trust); err != nil {
 		m.t.Fatal(err)
 	}
-	again, err := agent.OpenCredentials(m.of)
+	again, err := credentials.Open(m.of)
 	if err != nil || again.Server() != s.URL() || again.Secure() != secure || again.UID() != m.node.UID() {
 		m.t.Fatalf("after a restart the node has %+v, %v", again, err)
 	}

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
@@ -100,13 +101,13 @@ func (s *secured) client(trust auth.Trust, key string) *client.Client {
 	return c
 }
 
-func (s *secured) join(id model.NodeID, token string) (*agent.Credentials, error) {
+func (s *secured) join(id model.NodeID, token string) (*credentials.Credentials, error) {
 	s.t.Helper()
 	join, err := auth.ParseJoin(token + "@" + s.Addr().String())
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return agent.Join(s.t.Context(), agent.JoinOptions{
+	return credentials.Join(s.t.Context(), credentials.JoinOptions{
 		StateDir: s.t.TempDir(), ID: id, Join: join, Transport: &http.Transport{DisableKeepAlives: true},
 	})
 }
@@ -149,7 +150,7 @@ type imagesDriver interface {
 
 // serve runs the agent of a node that joined, and returns where it takes calls. Each of its
 // own calls is by a new connection.
-func (s *secured) serve(id model.NodeID, c *agent.Credentials, log *slog.Logger) *net.TCPAddr {
+func (s *secured) serve(id model.NodeID, c *credentials.Credentials, log *slog.Logger) *net.TCPAddr {
 	s.t.Helper()
 	at := make(chan net.Addr, 1)
 	api, err := client.New(client.Options{URL: c.Server(), Key: c.Key(), Trust: c.Trust, Transport: &http.Transport{DisableKeepAlives: true}})

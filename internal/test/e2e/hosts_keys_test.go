@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/keyfile"
@@ -35,9 +35,9 @@ func (h *hosts) from(k int, key string, trust auth.Trust) *client.Client {
 }
 
 // credentials are those in a node's state directory, as a thief has them.
-func (l *lightNode) credentials(t *testing.T) *agent.Credentials {
+func (l *lightNode) credentials(t *testing.T) *credentials.Credentials {
 	t.Helper()
-	c, err := agent.OpenCredentials(l.state)
+	c, err := credentials.Open(l.state)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/artifact"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/network"
@@ -66,8 +67,8 @@ type agentFlags struct {
 	dropped                                       model.CapabilitySet
 	// receives a value when the server to join does not answer
 	waiting     chan<- struct{}
-	credentials *agent.Credentials // nil: the node has not joined
-	locator     *locator           // nil: the addresses of server and node are fixed
+	credentials *credentials.Credentials // nil: the node has not joined
+	locator     *locator                 // nil: the addresses of server and node are fixed
 	// --server differs from the server that the node joined
 	otherServer bool
 }

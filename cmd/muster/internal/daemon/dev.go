@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -331,6 +332,6 @@ func (t *quickstart) checkMachine(ctx context.Context) error {
 }
 
 func (t *quickstart) hadAgent() bool {
-	_, err := agent.OpenCredentials(t.flags.agent.stateDir)
+	_, err := credentials.Open(t.flags.agent.stateDir)
 	return err == nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
@@ -156,7 +157,7 @@ func preferDevCluster(cli *kit.CLI, d *doctorFlags) {
 		d.stateDir = agentDir
 		return
 	}
-	if _, err := agent.OpenCredentials(d.stateDir); !errors.Is(err, fs.ErrNotExist) || cli.ServerGiven {
+	if _, err := credentials.Open(d.stateDir); !errors.Is(err, fs.ErrNotExist) || cli.ServerGiven {
 		return
 	}
 	switch _, err := os.Stat(serverDir); {
@@ -174,7 +175,7 @@ func doctorClient(cli *kit.CLI, command *cobra.Command, d *doctorFlags) (*client
 	server, _ := cli.Std.LookupEnv(kit.VariableOf("server"))
 	named := cli.ServerGiven || server != ""
 	// it fails if the machine has not joined, or without root
-	if joined, err := agent.OpenCredentials(d.stateDir); err == nil {
+	if joined, err := credentials.Open(d.stateDir); err == nil {
 		d.credentials, d.id = joined, cmp.Or(d.id, string(joined.NodeID()))
 		if !command.Flags().Changed("listen") {
 			l := &locator{servers: cli.LocalServers, credentials: joined}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
@@ -53,7 +53,7 @@ func agentClient(cli *kit.CLI, c *cobra.Command, flags *agentFlags, log *slog.Lo
 func agentName() string { return "muster-agent/" + buildversion.Current() }
 
 // clientOf returns a client that uses a node's credentials.
-func clientOf(c *agent.Credentials, server string) (*client.Client, error) {
+func clientOf(c *credentials.Credentials, server string) (*client.Client, error) {
 	o := client.Options{URL: server, Key: c.Key(), UserAgent: agentName()}
 	if c.Secure() {
 		o.Trust = c.Trust
@@ -79,7 +79,7 @@ func (f *agentFlags) explain(err error) error {
 // enrol loads the node's credentials. With --join, it joins first.
 func (f *agentFlags) enrol(ctx context.Context, log *slog.Logger) (err error) {
 	if f.join == "" {
-		f.credentials, err = agent.OpenCredentials(f.stateDir)
+		f.credentials, err = credentials.Open(f.stateDir)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -89,7 +89,7 @@ func (f *agentFlags) enrol(ctx context.Context, log *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	f.credentials, err = agent.Join(ctx, agent.JoinOptions{
+	f.credentials, err = credentials.Join(ctx, credentials.JoinOptions{
 		StateDir: f.stateDir, Join: join, ID: model.NodeID(f.id), UserAgent: agentName(), Logger: log,
 		Waiting: f.waiting,
 	})

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
@@ -102,7 +102,7 @@ func (f *agentFlags) joinWithNewToken(ctx context.Context, t *kit.Endpoint, log 
 	if err != nil {
 		return err
 	}
-	f.credentials, err = agent.Join(ctx, agent.JoinOptions{
+	f.credentials, err = credentials.Join(ctx, credentials.JoinOptions{
 		StateDir: f.stateDir,
 		Join:     auth.Join{Token: token, Host: t.Local.ReachAt.Addr().String(), Port: int(t.Local.ReachAt.Port())},
 		ID:       model.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
@@ -115,6 +115,6 @@ func (f *agentFlags) joinWithNewToken(ctx context.Context, t *kit.Endpoint, log 
 }
 
 // isOfAnother reports whether the node belongs to another cluster than the server.
-func isOfAnother(c *agent.Credentials, s local.Server) bool {
+func isOfAnother(c *credentials.Credentials, s local.Server) bool {
 	return c.Cluster() != "" && s.Cluster != "" && c.Cluster() != s.Cluster
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -29,7 +30,7 @@ import (
 // runs. The address of a server on another machine changes only with --server.
 type locator struct {
 	servers     func() []local.Server // running on this machine
-	credentials *agent.Credentials
+	credentials *credentials.Credentials
 	log         *slog.Logger
 	stateDir    string // for the addresses of several servers; empty: they are not stored
 	server      string // the --server flag; empty: the server that the node joined

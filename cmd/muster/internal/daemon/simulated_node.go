@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
@@ -83,7 +84,7 @@ func (t *quickstart) worksElsewhere(n *client.Node) bool {
 	if n.Status != model.Healthy || loopback.IsHost(n.Addr) {
 		return false
 	}
-	own, err := agent.OpenCredentials(t.flags.agent.stateDir)
+	own, err := credentials.Open(t.flags.agent.stateDir)
 	return err != nil || own.NodeID() != n.ID
 }
 
@@ -121,7 +122,7 @@ func (t *quickstart) runSimulatedNode(ctx context.Context, log *slog.Logger) err
 
 // removeSimulatedNode deletes the node with its instances, its key and its files. Its agent must not run.
 func (t *quickstart) removeSimulatedNode(ctx context.Context) error {
-	joined, err := agent.OpenCredentials(t.simulatedDir())
+	joined, err := credentials.Open(t.simulatedDir())
 	var uids []model.NodeUID
 	if err == nil { // it may not have registered yet
 		uids = append(uids, joined.UID())
@@ -182,7 +183,7 @@ func (t *quickstart) reportSimulatedNode(ctx context.Context) error {
 
 // awaitFormerNode waits while the real node of an earlier run counts as healthy, because launches would go to it.
 func (t *quickstart) awaitFormerNode(ctx context.Context) error {
-	former, err := agent.OpenCredentials(filepath.Join(t.flags.dir, "agent"))
+	former, err := credentials.Open(filepath.Join(t.flags.dir, "agent"))
 	if err != nil {
 		return nil // there was none
 	}

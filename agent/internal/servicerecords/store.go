@@ -1,16 +1,22 @@
-package agent
+// Package servicerecords keeps the settings of a node's services as the server has sent them, and returns them in
+// reports. A server that was restored from an older backup learns from these records of the services that it has lost.
+package servicerecords
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/reporting"
+	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -54,7 +60,7 @@ func (records serviceRecords) measure(previous serviceRecords) {
 	for id, record := range records {
 		record.encodedBytes = previous[id].encodedBytes
 		if record.Record != previous[id].Record {
-			record.encodedBytes = jsonLength(record.Record)
+			record.encodedBytes = reporting.JSONLength(record.Record)
 		}
 		records[id] = record
 	}
@@ -67,7 +73,7 @@ func recordsIn(desired *model.Assignments) serviceRecords {
 		for _, service := range instance.Services {
 			if service.Record != "" && service.Desired != model.WantTerminated {
 				records[service.ID] = serviceRecord{
-					Disk:       diskOf(instance.Machine),
+					Disk:       steps.DiskOf(instance.Machine),
 					Generation: service.Generation,
 					Record:     service.Record,
 				}
@@ -81,78 +87,96 @@ func recordsIn(desired *model.Assignments) serviceRecords {
 // records and waits for the disk, and the server has stored these services already.
 const recordsGap = time.Second
 
-// recordsFile says when the file with the records has to be written. Only the reconciliation uses it.
-type recordsFile struct {
-	isOutdated bool
-	notBefore  time.Time
+// Store keeps the records in memory and in a file. AddTo is safe for concurrent use. One goroutine calls the other
+// methods.
+type Store struct {
+	dir string
+	log *slog.Logger
+
+	isOutdated bool      // the file has to be written
+	notBefore  time.Time // when it may be written
+
+	mu      sync.Mutex
+	records serviceRecords // from the last assignments, or from an earlier agent
 }
 
-// updateRecords replaces the records by those of new assignments. The agent has already reported the previous ones,
+// NewStore returns the store of a state directory, without records.
+func NewStore(dir string, log *slog.Logger) *Store { return &Store{dir: dir, log: log} }
+
+// Load reads the records that an earlier agent has stored. If that fails, it logs a warning and has none.
+func (s *Store) Load() {
+	records, err := readRecords(s.dir)
+	if err != nil {
+		s.log.Warn("the records of services cannot be read; a server restored from a backup may not list them",
+			"err", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.records = records
+}
+
+// Update replaces the records by those of new assignments. The agent has already reported the previous ones,
 // because it registers before it fetches assignments. With canWait, the file may be written after recordsGap.
-func (a *Agent) updateRecords(desired *model.Assignments, canWait bool) {
+func (s *Store) Update(desired *model.Assignments, canWait bool) {
 	records := recordsIn(desired)
-	a.mu.Lock()
-	records.measure(a.state.records)
-	if a.state.fromServer(desired) == nil {
-		records = a.state.records // an offline plan has only some of the services
-	}
-	same := maps.Equal(a.state.records, records)
-	a.state.records = records
-	a.mu.Unlock()
-	a.recordsFile.isOutdated = a.recordsFile.isOutdated || !same
+	s.mu.Lock()
+	records.measure(s.records)
+	same := maps.Equal(s.records, records)
+	s.records = records
+	s.mu.Unlock()
+	s.isOutdated = s.isOutdated || !same
 	if !canWait {
-		a.recordsFile.notBefore = time.Time{}
+		s.notBefore = time.Time{}
 	}
 }
 
-// storeRecordsIfDue returns the time after which it has to be called again; 0: the file is up to date.
-func (a *Agent) storeRecordsIfDue() time.Duration {
-	if wait := time.Until(a.recordsFile.notBefore); a.recordsFile.isOutdated && wait > 0 {
+// FlushIfDue returns the time after which it has to be called again; 0: the file is up to date.
+func (s *Store) FlushIfDue() time.Duration {
+	if wait := time.Until(s.notBefore); s.isOutdated && wait > 0 {
 		return wait
 	}
-	a.storeRecords()
+	s.Flush()
 	return 0
 }
 
-// storeRecords writes the file if it is outdated.
-func (a *Agent) storeRecords() {
-	if !a.recordsFile.isOutdated {
+// Flush writes the file if it is outdated.
+func (s *Store) Flush() {
+	if !s.isOutdated {
 		return
 	}
-	a.recordsFile = recordsFile{notBefore: time.Now().Add(recordsGap)}
-	a.mu.Lock()
-	records := a.state.records
-	a.mu.Unlock()
+	s.isOutdated, s.notBefore = false, time.Now().Add(recordsGap)
+	s.mu.Lock()
+	records := s.records
+	s.mu.Unlock()
 	text, err := json.Marshal(records)
 	if len(text) > maxRecords {
-		a.options.Logger.Warn("the settings of this node's services do not fit into one report; "+
-			"a server that is restored from an older backup cannot restart some of them", "node", a.options.ID)
+		s.log.Warn("the settings of this node's services do not fit into one report; " +
+			"a server that is restored from an older backup cannot restart some of them")
 	}
 	if err == nil {
-		err = replace.File(filepath.Join(a.options.StateDir, recordsName), text)
+		err = replace.File(filepath.Join(s.dir, recordsName), text)
 	}
 	if err != nil {
-		a.options.Logger.Warn(
+		s.log.Warn(
 			"the records of services were not stored; a server restored from a backup may not list these services",
-			"node", a.options.ID, "err", err)
+			"err", err)
 	}
 }
 
 // maxRecords limits the records in one report, together with the output of ended machines, in bytes of JSON.
-const maxRecords = maxOutputs + 192<<10
+const maxRecords = reporting.MaxOutputs + 192<<10
 
-// addServiceRecords adds the records to the reported services. Before the agent has assignments, it also reports
+// AddTo adds the records to the reported services. Before the agent has assignments, it also reports
 // services that it knows only from records, as PENDING. This says nothing about their processes.
 //
 // If onlyMachine is set, the other machines have their records already, and are not modified.
-func (a *Agent) addServiceRecords(reports []model.InstanceReportInput, onlyMachine string) {
-	a.mu.Lock()
-	records := a.state.records
-	hasAssignments := a.state.fromServer(a.state.applied) != nil
-	a.mu.Unlock()
+func (s *Store) AddTo(reports []model.InstanceReportInput, onlyMachine string, hasAssignments bool) {
+	s.mu.Lock()
+	records := s.records
+	s.mu.Unlock()
 	total := 0
 	for k := range reports {
-		total += jsonLength(reports[k].Output)
+		total += reporting.JSONLength(reports[k].Output)
 		for i := range reports[k].Services {
 			if service := &reports[k].Services[i]; service.Record != "" {
 				total += records[service.ID].encodedBytes
@@ -168,7 +192,7 @@ func (a *Agent) addServiceRecords(reports []model.InstanceReportInput, onlyMachi
 		if onlyMachine != "" && report.Machine != onlyMachine {
 			continue
 		}
-		disk := diskOf(report.Machine)
+		disk := steps.DiskOf(report.Machine)
 		takeRecord := func(id model.ServiceID) string {
 			record := records[id]
 			if record.Disk != disk || total+record.encodedBytes > maxRecords {

@@ -1,4 +1,4 @@
-package agent
+package credentials
 
 import (
 	"cmp"
@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/identity"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/keyfile"
@@ -44,16 +46,16 @@ type JoinOptions struct {
 // than 5 minutes; CONFLICT: an agent uses the state directory.
 func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	file, err := openIdentity(ctx, o.StateDir) // fails while an agent uses the directory
+	file, err := identity.Open(ctx, o.StateDir) // fails while an agent uses the directory
 	if err != nil {
 		return nil, err
 	}
-	defer file.close()
+	defer file.Close()
 	self := joined{Server: "http://" + o.Join.Address(), Token: auth.Hash(o.Join.Token.Secret)}
 	if !o.Join.Token.Pin.IsZero() {
 		self.Server = "https://" + o.Join.Address()
 	}
-	before, err := OpenCredentials(o.StateDir)
+	before, err := Open(o.StateDir)
 	switch {
 	case err == nil && before.joined.usedBefore(self.Token):
 		return before, nil
@@ -116,7 +118,7 @@ func (o JoinOptions) joinBy(ctx context.Context, self joined, key *ecdsa.Private
 	if err != nil {
 		return nil, fmt.Errorf("create a certificate request: %w", err)
 	}
-	p := newPauses(nil)
+	p := loop.NewPauses(nil)
 	for {
 		answer, err := o.ask(ctx, self, csr)
 		if err == nil {

@@ -1,15 +1,17 @@
-package agent
+package credentials
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
-// Renewer is an optional ability of a Registry: it renews a node's certificate. *client.Client implements it.
+// Renewer is an optional ability of an agent.Registry: it renews a node's certificate. *client.Client implements it.
 type Renewer interface {
 	RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error)
 }
@@ -23,49 +25,44 @@ const (
 	renewLeast = time.Minute
 )
 
-// renew renews the node's certificate after two thirds of its lifetime. The agent presents the new one in all later
-// calls from the server.
-func (a *Agent) renew(ctx context.Context) error {
-	registry, ok := a.options.Registry.(Renewer)
-	if !ok || a.options.Credentials == nil {
-		return nil
-	}
-	p := newPauses(a.options.Random)
-	for wait := a.untilRenewal(); delay.Sleep(ctx, wait); {
-		if wait = a.untilRenewal(); wait > 0 {
+// KeepRenewed renews the node's certificate after two thirds of its lifetime, until ctx ends. The agent presents the
+// new one in all later calls from the server. random varies the pauses after failures; nil: math/rand/v2's.
+func (c *Credentials) KeepRenewed(ctx context.Context, registry Renewer, random func() float64, log *slog.Logger) {
+	p := loop.NewPauses(random)
+	for wait := c.untilRenewal(); delay.Sleep(ctx, wait); {
+		if wait = c.untilRenewal(); wait > 0 {
 			continue
 		}
-		err := a.renewOnce(ctx, registry)
+		err := c.renewOnce(ctx, registry)
 		switch {
 		case err == nil:
+			log.Info("the node has a new certificate")
 			p.Reset()
-			wait = max(a.untilRenewal(), renewLeast)
+			wait = max(c.untilRenewal(), renewLeast)
 			continue
 		case ctx.Err() != nil:
-			return nil
+			return
 		}
 		wait = min(p.Next(), renewPause)
-		a.options.Logger.Warn("the node's certificate was not renewed",
-			"node", a.options.ID, "err", err, "again_in", wait)
+		log.Warn("the node's certificate was not renewed", "err", err, "again_in", wait)
 	}
-	return nil
 }
 
 // untilRenewal returns how long to wait before the next check. A certificate that is not valid yet was issued with a
 // wrong clock, and is renewed now. Without TLS, the check is repeated, because the server may change to TLS later.
-func (a *Agent) untilRenewal() time.Duration {
-	if !a.options.Credentials.Secure() {
+func (c *Credentials) untilRenewal() time.Duration {
+	if !c.Secure() {
 		return renewLook
 	}
-	own, err := a.options.Credentials.own()
+	own, err := c.own()
 	if err != nil || time.Now().Before(own.Leaf.NotBefore) {
 		return 0
 	}
 	return min(max(time.Until(auth.RenewAt(own.Leaf)), 0), renewLook)
 }
 
-func (a *Agent) renewOnce(ctx context.Context, registry Renewer) error {
-	csr, err := auth.NewRequest(a.options.Credentials.key)
+func (c *Credentials) renewOnce(ctx context.Context, registry Renewer) error {
+	csr, err := auth.NewRequest(c.key)
 	if err != nil {
 		return err
 	}
@@ -73,10 +70,9 @@ func (a *Agent) renewOnce(ctx context.Context, registry Renewer) error {
 	if err != nil {
 		return err
 	}
-	if err := a.options.Credentials.keep(*issued); err != nil {
+	if err := c.keep(*issued); err != nil {
 		return err
 	}
-	a.options.Credentials.updateCopy()
-	a.options.Logger.Info("the node has a new certificate", "node", a.options.ID)
+	c.updateCopy()
 	return nil
 }

@@ -1,4 +1,4 @@
-package agent
+package credentials
 
 import (
 	"bytes"
@@ -44,12 +44,12 @@ func readCredentialsCopy(dir string) (files map[string]string) {
 	return files
 }
 
-// mend replaces damaged files of the credentials from their copy, and updates the copy. It does nothing for nil.
-func (c *Credentials) mend(log *slog.Logger) {
+// Mend replaces damaged files of the credentials from their copy, and updates the copy. It does nothing for nil.
+func (c *Credentials) Mend(log *slog.Logger) {
 	if c == nil {
 		return
 	}
-	stored, err := OpenCredentials(c.dir)
+	stored, err := Open(c.dir)
 	if err == nil {
 		for _, file := range slices.Sorted(maps.Keys(stored.damage)) {
 			path := filepath.Join(c.dir, file)
@@ -66,7 +66,7 @@ func (c *Credentials) mend(log *slog.Logger) {
 
 // updateCopy updates the copy after a change. If that fails, the next start of the agent does it.
 func (c *Credentials) updateCopy() {
-	if stored, err := OpenCredentials(c.dir); err == nil {
+	if stored, err := Open(c.dir); err == nil {
 		_ = stored.writeCopy()
 	}
 }

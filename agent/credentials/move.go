@@ -1,4 +1,4 @@
-package agent
+package credentials
 
 import (
 	"context"
@@ -33,8 +33,8 @@ func (c *Credentials) Cluster() string {
 	return c.cluster
 }
 
-// registeredIn records the cluster in which the node is registered.
-func (c *Credentials) registeredIn(cluster string) {
+// SetCluster records the cluster in which the node is registered.
+func (c *Credentials) SetCluster(cluster string) {
 	if c == nil {
 		return
 	}

@@ -1,4 +1,4 @@
-package agent
+package identity
 
 import (
 	"context"
@@ -13,14 +13,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
-// identity is the state that an agent stores across restarts.
-type identity struct {
+// Identity is the state that an agent stores across restarts.
+type Identity struct {
 	UID         model.NodeUID `json:"uid"`        // issued by the registry; empty before the first registration
 	Birth       string        `json:"birth"`      // secret by which a registry knows the agent before it has a UID
 	ClusterUID  string        `json:"clusterUid"` // cluster of the registry that issued UID
@@ -36,43 +35,33 @@ type identity struct {
 	Port int `json:"port,omitempty"`
 }
 
-// become makes this the identity of a node that joined as uid. Existing machines stay, but belong to another node.
-func (is *identity) become(uid model.NodeUID, machines []driver.Status) {
+// Become makes this the identity of a node that joined as uid. Existing disks stay, but belong to another node.
+func (is *Identity) Become(uid model.NodeUID, disks []string) {
 	if uid == "" || is.UID == uid {
 		return
 	}
-	is.Former = disksOf(machines)
+	is.Former = disks
 	is.UID, is.Birth, is.ClusterUID, is.Epoch = uid, "", "", ""
 }
 
-// disksOf returns the disks of machines, sorted.
-func disksOf(machines []driver.Status) []string {
-	disks := make([]string, 0, len(machines))
-	for _, m := range machines {
-		disks = append(disks, diskOf(m.Spec.Machine))
-	}
-	slices.Sort(disks)
-	return slices.Compact(disks)
-}
-
-// identityFile stores an identity on disk. While it is open, the state directory is locked.
-type identityFile struct {
-	path   string
+// File stores an identity on disk. While it is open, the state directory is locked.
+type File struct {
+	Path   string
 	lock   *os.File
-	damage error // why the file could not be read and its copy was used; nil: it could be read
+	Damage error // why the file could not be read and its copy was used; nil: it could be read
 
 	writing   sync.Mutex // held while writing to the disk; readers do not wait for it
 	unwritten bool       // the last change is not on the disk; guarded by writing
 
 	mu  sync.Mutex
-	now identity
+	now Identity
 }
 
 // The files with the identity in a state directory. The copy is written first, so that it is never older than the
 // original.
 const (
-	identityName = "agent.json"
-	identityCopy = "agent.copy.json"
+	fileName = "agent.json"
+	copyName = "agent.copy.json"
 )
 
 // lockFile is locked by the agent that uses the state directory.
@@ -82,9 +71,9 @@ const lockFile = "agent.lock"
 // hold it for a moment.
 const lockWait = 2 * time.Second
 
-// openIdentity locks the state directory, which it creates if it is missing, and reads the identity. CONFLICT: another
+// Open locks the state directory, which it creates if it is missing, and reads the identity. CONFLICT: another
 // agent uses the directory.
-func openIdentity(ctx context.Context, dir string) (*identityFile, error) {
+func Open(ctx context.Context, dir string) (*File, error) {
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("create the agent's state directory: %w", err)
 	}
@@ -97,25 +86,31 @@ func openIdentity(ctx context.Context, dir string) (*identityFile, error) {
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
 			return nil, fmt.Errorf("lock the agent's state directory: %w", err)
 		}
-		return nil, inUse(dir)
+		return nil, InUseError(dir)
 	}
-	f := &identityFile{path: filepath.Join(dir, identityName), lock: lock}
-	f.now, err = readIdentity(f.path)
+	f := &File{Path: filepath.Join(dir, fileName), lock: lock}
+	f.now, err = readFile(f.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		self, copyErr := readIdentity(filepath.Join(dir, identityCopy))
+		self, copyErr := readFile(filepath.Join(dir, copyName))
 		if copyErr == nil {
-			f.now, f.damage = self, err
+			f.now, f.Damage = self, err
 			return f, nil
 		}
 		_ = lock.Close()
 		return nil, fmt.Errorf("read the agent's identity %s: %w; remove the file, run muster node forget NAME and "+
 			"muster token create with an ADMIN key, then muster agent --join TOKEN@HOST on this machine, and muster "+
-			"instance adopt for its instances, which continue to run", f.path, err)
+			"instance adopt for its instances, which continue to run", f.Path, err)
 	}
 	return f, nil
 }
 
-func readIdentity(path string) (self identity, err error) {
+// Peek returns the identity in a state directory without locking it. It is zero if the file cannot be read.
+func Peek(dir string) Identity {
+	self, _ := readFile(filepath.Join(dir, fileName))
+	return self
+}
+
+func readFile(path string) (self Identity, err error) {
 	text, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &self)
@@ -123,18 +118,19 @@ func readIdentity(path string) (self identity, err error) {
 	return self, err
 }
 
-// clusterOf returns the UID of the cluster in which a node was last registered, according to its state directory;
+// ClusterOf returns the UID of the cluster in which a node was last registered, according to its state directory;
 // empty: unknown.
-func clusterOf(dir string, uid model.NodeUID) string {
-	for _, name := range []string{identityName, identityCopy} {
-		if self, err := readIdentity(filepath.Join(dir, name)); err == nil && self.UID == uid {
+func ClusterOf(dir string, uid model.NodeUID) string {
+	for _, name := range []string{fileName, copyName} {
+		if self, err := readFile(filepath.Join(dir, name)); err == nil && self.UID == uid {
 			return self.ClusterUID
 		}
 	}
 	return ""
 }
 
-func inUse(dir string) error {
+// InUseError returns the CONFLICT for a state directory that another agent uses.
+func InUseError(dir string) error {
 	return model.Errorf(model.Conflict,
 		"another agent uses the state directory %s: stop it, or choose another directory with --state-dir", dir)
 }
@@ -158,10 +154,11 @@ func waitForLock(ctx context.Context, lock *os.File) error {
 	}
 }
 
-// close unlocks the state directory.
-func (f *identityFile) close() { _ = f.lock.Close() }
+// Close unlocks the state directory.
+func (f *File) Close() { _ = f.lock.Close() }
 
-func (f *identityFile) read() identity {
+// Read returns a copy of the identity.
+func (f *File) Read() Identity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	self := f.now
@@ -169,11 +166,11 @@ func (f *identityFile) read() identity {
 	return self
 }
 
-// update changes the identity. If the change cannot be written, it is still valid in memory, and flush writes it later.
-func (f *identityFile) update(change func(*identity)) error {
+// Update changes the identity. If the change cannot be written, it is still valid in memory, and flush writes it later.
+func (f *File) Update(change func(*Identity)) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	next := f.read()
+	next := f.Read()
 	change(&next)
 	f.mu.Lock()
 	f.now = next
@@ -181,30 +178,30 @@ func (f *identityFile) update(change func(*identity)) error {
 	return f.writeLocked(next)
 }
 
-// flush writes the changes that update could not write.
-func (f *identityFile) flush() error {
+// Flush writes the changes that update could not write.
+func (f *File) Flush() error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if !f.unwritten {
 		return nil
 	}
-	return f.writeLocked(f.read())
+	return f.writeLocked(f.Read())
 }
 
 // writeLocked replaces both files and syncs their directory, because an incarnation must never decrease. The caller
 // holds f.writing.
-func (f *identityFile) writeLocked(self identity) error {
+func (f *File) writeLocked(self Identity) error {
 	f.unwritten = true
 	text, err := json.MarshalIndent(self, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write the agent's identity: %w", err)
 	}
-	for _, path := range []string{filepath.Join(filepath.Dir(f.path), identityCopy), f.path} {
+	for _, path := range []string{filepath.Join(filepath.Dir(f.Path), copyName), f.Path} {
 		if err := replace.File(path, append(text, '\n')); err != nil {
 			return fmt.Errorf("write the agent's identity: %w", err)
 		}
 	}
-	if err := replace.SyncDir(filepath.Dir(f.path)); err != nil {
+	if err := replace.SyncDir(filepath.Dir(f.Path)); err != nil {
 		return fmt.Errorf("write the agent's identity: %w", err)
 	}
 	f.unwritten = false

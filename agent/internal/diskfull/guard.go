@@ -1,4 +1,6 @@
-package agent
+// Package diskfull keeps a node working on a full disk. It holds disk space back for the agent and for instances that
+// start again, names the largest users in the condition DISK_FULL, and lets the largest user start last after a boot.
+package diskfull
 
 import (
 	"cmp"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/usage"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
@@ -39,12 +42,30 @@ type diskUser struct {
 	isPartial bool // a measurement was cut short
 }
 
-// diskRanking has the largest users of a full disk.
-type diskRanking struct {
+// Options configure a Guard. All fields are required.
+type Options struct {
+	Driver   driver.Driver
+	StateDir string
+	Interval func() time.Duration // of heartbeats
+}
+
+// Guard keeps the reserve, and knows the largest users of a full disk. Its methods are safe for concurrent use.
+type Guard struct {
+	options Options
+
 	mu       sync.Mutex
 	users    []diskUser // the largest first
 	launched time.Time  // when an instance was last started again
 }
+
+// NewGuard returns a Guard. Run does its work.
+func NewGuard(o Options) *Guard { return &Guard{options: o} }
+
+// MakeRoomForStart frees a part of the reserve for the start of the agent, if the disk has no space left.
+func (g *Guard) MakeRoomForStart() { diskreserve.Release(g.options.StateDir, startParts) }
+
+// Rank finds the largest users of the disk, if that is full.
+func (g *Guard) Rank(ctx context.Context) { g.update(g.rankDiskUsers(ctx)) }
 
 func diskUserOf(project, app, instance string) string {
 	if app == "" {
@@ -53,19 +74,19 @@ func diskUserOf(project, app, instance string) string {
 	return "app " + model.AppPath(project, app)
 }
 
-// keepDiskReserve holds disk space back, and ranks the users of the disk while that is full, until ctx ends.
-func (a *Agent) keepDiskReserve(ctx context.Context) error {
-	if _, ok := a.options.Driver.(driver.Disks); !ok {
+// Run holds disk space back, and ranks the users of the disk while that is full, until ctx ends.
+func (g *Guard) Run(ctx context.Context) error {
+	if _, ok := g.options.Driver.(driver.Disks); !ok {
 		return nil
 	}
 	var schedule loop.DiskSchedule
-	for pause := time.Second; delay.Sleep(ctx, pause); pause = delay.Aligned(a.interval()) {
-		diskreserve.Fill(a.options.StateDir)
-		if began := time.Now(); !a.isDiskFull("disks") && !a.isDiskFull("volumes") {
+	for pause := time.Second; delay.Sleep(ctx, pause); pause = delay.Aligned(g.options.Interval()) {
+		diskreserve.Fill(g.options.StateDir)
+		if began := time.Now(); !g.isDiskFull("disks") && !g.isDiskFull("volumes") {
 			schedule = loop.DiskSchedule{}
-			a.ranking.update(nil)
+			g.update(nil)
 		} else if schedule.Due(began) {
-			a.ranking.update(a.rankDiskUsers(ctx))
+			g.Rank(ctx)
 			schedule.ScheduleNext(began)
 		}
 	}
@@ -73,15 +94,15 @@ func (a *Agent) keepDiskReserve(ctx context.Context) error {
 }
 
 // isDiskFull examines a part of the state directory, which may be a disk of its own.
-func (a *Agent) isDiskFull(part string) bool {
-	return model.CodeOf(diskreserve.CheckRoom(filepath.Join(a.options.StateDir, part), 0)) == model.Limit
+func (g *Guard) isDiskFull(part string) bool {
+	return model.CodeOf(diskreserve.CheckRoom(filepath.Join(g.options.StateDir, part), 0)) == model.Limit
 }
 
 // rankDiskUsers measures what all machines have on full disks. An app that has filled one has often crashed.
-func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
-	disks, hasDisks := a.options.Driver.(driver.Disks)
-	volumes, hasVolumes := a.options.Driver.(driver.VolumeSizes)
-	hasDisks, hasVolumes = hasDisks && a.isDiskFull("disks"), hasVolumes && a.isDiskFull("volumes")
+func (g *Guard) rankDiskUsers(ctx context.Context) []diskUser {
+	disks, hasDisks := g.options.Driver.(driver.Disks)
+	volumes, hasVolumes := g.options.Driver.(driver.VolumeSizes)
+	hasDisks, hasVolumes = hasDisks && g.isDiskFull("disks"), hasVolumes && g.isDiskFull("volumes")
 	if !hasDisks && !hasVolumes {
 		return nil
 	}
@@ -89,7 +110,7 @@ func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
 	var walks errgroup.Group
 	walks.SetLimit(rankWalks)
 	users, seen := map[string]diskUser{}, map[[2]string]bool{}
-	add := func(user, object string, usage func(context.Context, string) (int64, error)) {
+	add := func(user, object string, measure func(context.Context, string) (int64, error)) {
 		if seen[[2]string{user, object}] {
 			return
 		}
@@ -97,7 +118,7 @@ func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
 		walks.Go(func() error {
 			limited, cancel := context.WithTimeout(ctx, rankLimit)
 			defer cancel()
-			bytes, err := usage(limited, object)
+			bytes, err := measure(limited, object)
 			wasCutShort := err != nil && limited.Err() != nil
 			mu.Lock()
 			defer mu.Unlock()
@@ -105,7 +126,7 @@ func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
 			return nil
 		})
 	}
-	machines, _ := a.options.Driver.List(ctx) // reported by other parts of the agent
+	machines, _ := g.options.Driver.List(ctx) // reported by other parts of the agent
 	for _, m := range machines {
 		user := diskUserOf(m.Spec.Project, m.Spec.App, m.Spec.Instance)
 		if hasDisks && m.Spec.Root == nil {
@@ -135,24 +156,24 @@ func largestUsers(users map[string]diskUser) []diskUser {
 }
 
 // update ignores small changes of sizes, because each new text of a condition costs a commit.
-func (r *diskRanking) update(users []diskUser) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (g *Guard) update(users []diskUser) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	similar := func(x, y diskUser) bool {
 		return x.name == y.name && x.isPartial == y.isPartial && max(x.bytes-y.bytes, y.bytes-x.bytes) < x.bytes/10
 	}
-	if !slices.EqualFunc(r.users, users, similar) {
-		r.users = users
+	if !slices.EqualFunc(g.users, users, similar) {
+		g.users = users
 	}
 }
 
-// addTo names the users in the condition DISK_FULL.
-func (r *diskRanking) addTo(found []model.NodeConditionInput) []model.NodeConditionInput {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// NameUsers names the users in the condition DISK_FULL.
+func (g *Guard) NameUsers(found []model.NodeConditionInput) []model.NodeConditionInput {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	var users []string
-	for _, u := range r.users {
-		size := fmt.Sprintf("%d MiB", mebibytes(u.bytes))
+	for _, u := range g.users {
+		size := fmt.Sprintf("%d MiB", usage.Mebibytes(u.bytes))
 		if u.isPartial {
 			size = "at least " + size
 		}
@@ -166,18 +187,15 @@ func (r *diskRanking) addTo(found []model.NodeConditionInput) []model.NodeCondit
 	return found
 }
 
-// awaitTurn holds the largest user of a full disk back after a boot, until the other instances have started. It would
-// take the space that they get from the reserve. awaitTurn reports whether the step may continue.
-func (a *Agent) awaitTurn(ctx context.Context, s step) bool {
-	if s.verb != relaunch {
-		return true
-	}
-	r := &a.ranking
+// AwaitTurn holds the largest user of a full disk back after a boot, until the other instances have started. It would
+// take the space that they get from the reserve. AwaitTurn reports whether the start may continue.
+func (g *Guard) AwaitTurn(ctx context.Context, wanted *model.Assignment) bool {
+	user := diskUserOf(wanted.Project, wanted.App, string(wanted.ID))
 	for began := time.Now(); ; {
-		r.mu.Lock()
-		largest := len(r.users) > 0 && r.users[0].name == diskUserOf(s.wanted.Project, s.wanted.App, string(s.wanted.ID))
-		left := headStart - min(time.Since(began), time.Since(r.launched))
-		r.mu.Unlock()
+		g.mu.Lock()
+		largest := len(g.users) > 0 && g.users[0].name == user
+		left := headStart - min(time.Since(began), time.Since(g.launched))
+		g.mu.Unlock()
 		if !largest || left <= 0 {
 			return true
 		}
@@ -187,10 +205,10 @@ func (a *Agent) awaitTurn(ctx context.Context, s step) bool {
 	}
 }
 
-// makeRoomForRelaunch frees a part of the reserve if the disk has no space left.
-func (a *Agent) makeRoomForRelaunch() {
-	diskreserve.Release(a.options.StateDir, 1)
-	a.ranking.mu.Lock()
-	defer a.ranking.mu.Unlock()
-	a.ranking.launched = time.Now()
+// MakeRoomForRelaunch frees a part of the reserve if the disk has no space left.
+func (g *Guard) MakeRoomForRelaunch() {
+	diskreserve.Release(g.options.StateDir, 1)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.launched = time.Now()
 }

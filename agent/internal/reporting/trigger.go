@@ -1,4 +1,4 @@
-package agent
+package reporting
 
 import (
 	"sync"
@@ -6,10 +6,10 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/loop"
 )
 
-// reportTrigger signals that a report is due, and remembers how much of the node may have changed. Its methods never
+// Trigger signals that a report is due, and remembers how much of the node may have changed. Its methods never
 // block for long, and may be called with the agent's lock.
-type reportTrigger struct {
-	signal loop.Signal
+type Trigger struct {
+	Signal loop.Signal
 
 	mu      sync.Mutex
 	isWhole bool   // anything may have changed
@@ -17,26 +17,26 @@ type reportTrigger struct {
 }
 
 // Raise asks for a report that examines the whole node.
-func (t *reportTrigger) Raise() {
+func (t *Trigger) Raise() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.isWhole = true
-	t.signal.Raise()
+	t.Signal.Raise()
 }
 
 // RaiseForServices asks for a report that examines at least the services of a machine.
-func (t *reportTrigger) RaiseForServices(machine string) {
+func (t *Trigger) RaiseForServices(machine string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.machine != "" && t.machine != machine {
 		t.isWhole = true
 	}
 	t.machine = machine
-	t.signal.Raise()
+	t.Signal.Raise()
 }
 
-// take returns the machine whose services are all that has changed since the last call, or "" for the whole node.
-func (t *reportTrigger) take() (machine string) {
+// Take returns the machine whose services are all that has changed since the last call, or "" for the whole node.
+func (t *Trigger) Take() (machine string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.isWhole {

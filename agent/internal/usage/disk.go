@@ -1,4 +1,4 @@
-package agent
+package usage
 
 import (
 	"context"
@@ -24,23 +24,23 @@ type diskFigure struct {
 	busy  bool      // a measurement is waiting or in progress
 }
 
-// measureDisks regularly measures the disk usage of running machines, which the heartbeats report. When ctx ends, it
+// MeasureDisks regularly measures the disk usage of running machines, which the heartbeats report. When ctx ends, it
 // waits for measurements in progress.
-func (a *Agent) measureDisks(ctx context.Context) error {
-	disks, ok := a.options.Driver.(driver.Disks)
+func (m *Monitor) MeasureDisks(ctx context.Context) error {
+	disks, ok := m.options.Driver.(driver.Disks)
 	if !ok {
 		return nil
 	}
 	var walks errgroup.Group
 	walks.SetLimit(diskWalks)
 	for {
-		for _, machine := range a.dueDisks(ctx) {
+		for _, machine := range m.dueDisks(ctx) {
 			walks.Go(func() error {
-				a.measureDisk(ctx, disks, machine)
+				m.measureDisk(ctx, disks, machine)
 				return nil
 			})
 		}
-		if !delay.Sleep(ctx, delay.Aligned(a.interval())) {
+		if !delay.Sleep(ctx, delay.Aligned(m.options.Interval())) {
 			return walks.Wait()
 		}
 	}
@@ -48,38 +48,38 @@ func (a *Agent) measureDisks(ctx context.Context) error {
 
 // dueDisks returns the machines whose disks are due for a measurement, and marks them as busy. It forgets the figures
 // of machines that no longer run.
-func (a *Agent) dueDisks(ctx context.Context) (due []string) {
-	machines, err := a.options.Driver.List(ctx)
+func (m *Monitor) dueDisks(ctx context.Context) (due []string) {
+	machines, err := m.options.Driver.List(ctx)
 	if err != nil {
 		return nil // reported by other parts of the agent
 	}
 	now := time.Now()
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	figures := map[string]diskFigure{}
-	for _, m := range machines {
-		if m.State != driver.Running {
+	for _, machine := range machines {
+		if machine.State != driver.Running {
 			continue
 		}
-		f := a.state.disks[m.Spec.Machine]
+		f := m.disks[machine.Spec.Machine]
 		if !f.busy && f.Due(now) {
 			f.busy = true
-			due = append(due, m.Spec.Machine)
+			due = append(due, machine.Spec.Machine)
 		}
-		figures[m.Spec.Machine] = f
+		figures[machine.Spec.Machine] = f
 	}
-	a.state.disks = figures
+	m.disks = figures
 	return due
 }
 
-func (a *Agent) measureDisk(ctx context.Context, disks driver.Disks, machine string) {
+func (m *Monitor) measureDisk(ctx context.Context, disks driver.Disks, machine string) {
 	began := time.Now()
 	bytes, err := disks.DiskUsage(ctx, machine)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, driver.ErrNotFound) {
-		a.options.Logger.Warn("an instance's disk usage cannot be measured",
-			"node", a.options.ID, "machine", machine, "err", err)
+		m.options.Logger.Warn("an instance's disk usage cannot be measured",
+			"machine", machine, "err", err)
 	}
-	a.setDisk(machine, func(f *diskFigure) {
+	m.setDisk(machine, func(f *diskFigure) {
 		f.busy = false
 		f.ScheduleNext(began)
 		if err == nil {
@@ -89,23 +89,23 @@ func (a *Agent) measureDisk(ctx context.Context, disks driver.Disks, machine str
 }
 
 // setDisk changes the figure of a machine, unless the machine has ended.
-func (a *Agent) setDisk(machine string, change func(*diskFigure)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if f, ok := a.state.disks[machine]; ok {
+func (m *Monitor) setDisk(machine string, change func(*diskFigure)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if f, ok := m.disks[machine]; ok {
 		change(&f)
-		a.state.disks[machine] = f
+		m.disks[machine] = f
 	}
 }
 
 // addDisksLocked adds the last figures of disks to a measurement of usage.
-func (a *Agent) addDisksLocked(u *model.UsageInput) {
+func (m *Monitor) addDisksLocked(u *model.UsageInput) {
 	if u == nil {
 		return
 	}
 	for k := range u.Machines {
-		if f := a.state.disks[u.Machines[k].Machine]; !f.at.IsZero() {
-			mb, at := mebibytes(f.bytes), f.at.UTC()
+		if f := m.disks[u.Machines[k].Machine]; !f.at.IsZero() {
+			mb, at := Mebibytes(f.bytes), f.at.UTC()
 			u.Machines[k].DiskMB, u.Machines[k].DiskAt = &mb, &at
 		}
 	}

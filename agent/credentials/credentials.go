@@ -1,4 +1,4 @@
-package agent
+package credentials
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/muster-cloud/muster/agent/internal/identity"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/keyfile"
 	"github.com/muster-cloud/muster/model"
@@ -70,10 +71,10 @@ type Credentials struct {
 	roots       []*x509.Certificate
 }
 
-// OpenCredentials reads the credentials in an agent's state directory. If a file is damaged, it reads the copy that the
+// Open reads the credentials in an agent's state directory. If a file is damaged, it reads the copy that the
 // agent has made. fs.ErrNotExist: the node has not joined; FORBIDDEN: other users can read a secret file; INVALID: a
 // file is damaged or missing, and so is its copy.
-func OpenCredentials(dir string) (*Credentials, error) {
+func Open(dir string) (*Credentials, error) {
 	c := &Credentials{dir: dir, files: map[string]string{}, damage: map[string]error{}}
 	if _, err := os.Stat(filepath.Join(dir, joinedFile)); err != nil { // removed by a user who wants to join again
 		return nil, fmt.Errorf("read the node's join record: %w", err)
@@ -99,7 +100,7 @@ func OpenCredentials(dir string) (*Credentials, error) {
 	if err := c.readCertificates(); err != nil {
 		return nil, err
 	}
-	c.cluster = clusterOf(dir, c.joined.UID)
+	c.cluster = identity.ClusterOf(dir, c.joined.UID)
 	return c, nil
 }
 
@@ -221,4 +222,5 @@ func (c *Credentials) own() (*tls.Certificate, error) {
 	return c.certificate, nil
 }
 
-func (c *Credentials) party() auth.Party { return auth.Party{Trust: c.Trust, Certificate: c.own} }
+// Party returns the node as one end of a TLS connection.
+func (c *Credentials) Party() auth.Party { return auth.Party{Trust: c.Trust, Certificate: c.own} }

@@ -47,7 +47,7 @@ type Options struct {
 	Registry    Registry                 // such as a *client.Client
 	StateDir    string                   // for this agent only; created if missing
 	Router      Router                   // connects the instances of different nodes; nil: they stay unconnected
-	Credentials *credentials.Credentials // of a node that has joined; nil: it has not, and accepts nudges from every caller
+	Credentials *credentials.Credentials // nil: the node has not joined, and accepts nudges from every caller
 	Images      Images                   // downloads images from the registry; nil: only the node's own can be launched
 
 	Deploy deploy.Options // Fetch and Ports for services; the agent sets the other fields

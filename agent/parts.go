@@ -27,7 +27,11 @@ func (a *Agent) newParts() {
 	a.port = a.newPort()
 	a.conditions = conditions.NewSet(a.registerDue.Raise) // a registered node then sends its heartbeat at once
 	a.records = servicerecords.NewStore(options.StateDir, a.log)
-	a.disk = diskfull.NewGuard(diskfull.Options{Driver: options.Driver, StateDir: options.StateDir, Interval: a.interval})
+	a.disk = diskfull.NewGuard(diskfull.Options{
+		Driver:   options.Driver,
+		StateDir: options.StateDir,
+		Interval: a.interval,
+	})
 	a.usage = usage.NewMonitor(usage.Options{
 		Driver:   options.Driver,
 		StateDir: options.StateDir,

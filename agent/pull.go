@@ -32,7 +32,9 @@ func (a *Agent) pullImage(ctx context.Context, step steps.Step) bool {
 
 // downloadFor runs a download for a step, and reports whether the step can continue. Meanwhile, reports have the note.
 // The download is cancelled when the machine is no longer wanted; if it fails, the launch has failed.
-func (a *Agent) downloadFor(ctx context.Context, step steps.Step, note string, download func(context.Context) error) bool {
+func (a *Agent) downloadFor(
+	ctx context.Context, step steps.Step, note string, download func(context.Context) error,
+) bool {
 	downloadCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a.mu.Lock()

@@ -130,7 +130,8 @@ func (a *Agent) buildReport(ctx context.Context) (*model.ReportInstancesInput, e
 	if err != nil {
 		return nil, fmt.Errorf("list the instances: %w", err)
 	}
-	report := &model.ReportInstancesInput{Instances: reporting.TruncateOutputs(source.Reports(machines)), VolumeTasks: results}
+	instances := reporting.TruncateOutputs(source.Reports(machines))
+	report := &model.ReportInstancesInput{Instances: instances, VolumeTasks: results}
 	// restic may have been installed, or the server upgraded, since the node registered.
 	report.Features = a.features()
 	a.services.AddReports(report.Instances)

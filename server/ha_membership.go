@@ -189,7 +189,8 @@ func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
 		t.follow(r)
 		t.members.Refresh()
 		s.log.Info("this server leads")
-		err = t.run(ctx, s.membership.Group().Notify, func(limit context.Context) error { return s.endTerm(ctx, limit, t) })
+		drain := func(limit context.Context) error { return s.endTerm(ctx, limit, t) }
+		err = t.run(ctx, s.membership.Group().Notify, drain)
 	}
 	return errors.Join(err, t.close())
 }

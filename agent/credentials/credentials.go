@@ -62,7 +62,7 @@ type Credentials struct {
 	joined joined
 	access string
 	key    *ecdsa.PrivateKey
-	files  map[string]string // content of the files that OpenCredentials read, by name
+	files  map[string]string // content of the files that Open read, by name
 	damage map[string]error  // why it read the copy of a file instead
 
 	mu          sync.Mutex

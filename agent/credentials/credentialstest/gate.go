@@ -98,7 +98,8 @@ func (g *Gate) Admit(csr string, uid model.NodeUID) string {
 	}
 	body, err := json.Marshal(map[string]any{"data": map[string]any{"joinNode": map[string]any{
 		"nodeUid": uid, "key": auth.Key{ID: "k-7", Secret: auth.NewSecret()}.Text(), "revision": 3,
-		"certificate": string(auth.EncodeBundle([]*x509.Certificate{leaf})), "ca": string(auth.EncodeBundle(g.CA.Roots())),
+		"certificate": string(auth.EncodeBundle([]*x509.Certificate{leaf})),
+		"ca":          string(auth.EncodeBundle(g.CA.Roots())),
 	}}})
 	if err != nil {
 		g.t.Error(err)

@@ -6,7 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// FileName is the file with the offlinePlan in a state directory. It has secrets.
+// FileName is the file with the Plan in a state directory. It has secrets.
 const FileName = "offline.json"
 
 // Plan has the instances that a node starts when it boots and reaches no server.

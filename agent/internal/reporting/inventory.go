@@ -125,7 +125,9 @@ func nameOf(name, id string) string {
 }
 
 // reportMachine returns the report of an existing machine.
-func (s *Source) reportMachine(group *steps.Group, machine driver.Status, current steps.Step) model.InstanceReportInput {
+func (s *Source) reportMachine(
+	group *steps.Group, machine driver.Status, current steps.Step,
+) model.InstanceReportInput {
 	spec := &machine.Spec
 	report := model.InstanceReportInput{
 		Machine:           spec.Machine,

@@ -43,9 +43,16 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	machine := node.MachineCommand(cli)
 	machine.AddCommand(cli.Shortcut("list", node.Command(cli), "list"))
 
+	// Some verbs share their code with those of another noun, and are in that noun's package.
+	apps := withVerbs(app.Command(cli), inspect.AppLogsCommand(cli))
+	nodes := withVerbs(node.Command(cli), inspect.NodeTopCommand(cli), service.NodeMaintenanceCommand(cli))
+	instances := withVerbs(instance.Command(cli), inspect.LogsCommand(cli, "INSTANCE"), inspect.InstanceTopCommand(cli),
+		volume.InstanceBackupCommand(cli), volume.InstanceRestoreCommand(cli))
+	services := withVerbs(service.Command(cli), inspect.LogsCommand(cli, "SERVICE"))
+
 	group("Commands to deploy apps",
 		stack.UpCommand(cli), stack.DownCommand(cli), stack.ComposeCommand(cli),
-		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
+		app.DeployCommand(cli), apps, ps, cli.Shortcut("rm", app.Command(cli), "remove"),
 		project.Command(cli), secret.Command(cli),
 		host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))
 	group("Commands to work with running apps",
@@ -54,17 +61,22 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		project.OperationsCommand(cli), job.Command(cli), access.ConsoleCommand(cli))
 	group("Commands to run a cluster", append(daemonCommands(cli),
 		node.InitCommand(cli), alert.Command(cli),
-		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli),
+		machine, nodes, cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli),
 		secret.EncryptionCommand(cli))...)
 	group("Commands for access",
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),
 		access.KeyCommand(cli), access.TokenCommand(cli), access.CACommand(cli), access.AuditCommand(cli))
 	group("Commands for instances and discovery",
-		instance.Command(cli), session.SSHCommand(cli), service.Command(cli), service.MaintenanceCommand(cli),
+		instances, session.SSHCommand(cli), services, service.MaintenanceCommand(cli),
 		inspect.WatchCommand(cli), access.PlaygroundCommand(cli),
 		discovery.RegistrationCommand(cli), discovery.RenderCommand(cli), cluster.SimCommand(cli))
 	group("Commands about muster itself", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))
 	root.AddCommand(help.ExitCodesTopic())
+}
+
+func withVerbs(noun *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
+	noun.AddCommand(verbs...)
+	return noun
 }
 
 // addSynonyms makes the words work that users know from other programs.

@@ -27,7 +27,7 @@ var readsWording = map[string]string{
 
 	"agent/internal/restic/complaints.go":                     foreignText,
 	"agent/nspawn/internal/machine/console.go":                foreignText,
-	"cmd/muster/internal/session/copy.go:runTool":             foreignText,
+	"cmd/muster/internal/attach/copy.go:runTool":              foreignText,
 	"cmd/muster/internal/remote/tunnel.go:explainFailure":     foreignText,
 	"cmd/muster/internal/remote/step_error.go:FoundNoMachine": foreignText,
 	"internal/backup/fault.go":                                foreignText,

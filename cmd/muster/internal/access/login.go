@@ -1,22 +1,20 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/login"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
@@ -70,7 +68,7 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 		return err
 	}
 	c := kit.SavedContext{Name: flags.name, Server: at}
-	if c.Name, err = ChooseContextName(s, at, flags.name); err != nil {
+	if c.Name, err = login.ChooseContextName(s, at, flags.name); err != nil {
 		return err
 	}
 	if before := s.Find(c.Name); before != nil && before.Server == at {
@@ -82,7 +80,7 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 	if c.Key, err = askForKey(ctx, cli, at); err != nil {
 		return err
 	}
-	key, err := TryKey(ctx, cli, c)
+	key, err := login.TryKey(ctx, cli, c)
 	if err != nil {
 		return err
 	}
@@ -97,47 +95,6 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 	})
 }
 
-// ChooseContextName returns the name for a new context: the requested one, or one derived from the host.
-func ChooseContextName(s *kit.Config, server, wish string) (string, error) {
-	if wish != "" {
-		return wish, model.CheckName("--name", wish)
-	}
-	for _, c := range s.Contexts {
-		if c.Server == server {
-			return c.Name, checkOneRoute(s, server, c.SSH)
-		}
-	}
-	u, err := url.Parse(server)
-	if err != nil {
-		return "", err
-	}
-	name := strings.Trim(strings.ReplaceAll(u.Hostname(), ":", "-"), "-")
-	if s.Find(name) != nil {
-		name += "-" + cmp.Or(u.Port(), u.User.Username(), u.Scheme)
-	}
-	if model.CheckName("name", name) != nil || s.Find(name) != nil {
-		return "", exit.UsageError("no name for the context can be derived from the URL; give one with --name")
-	}
-	return name, nil
-}
-
-// checkOneRoute refuses a URL of ssh that may mean several machines.
-func checkOneRoute(s *kit.Config, server string, options []string) error {
-	if !remote.IsURL(server) {
-		return nil
-	}
-	address, err := remote.ParseAddress(server)
-	if err != nil {
-		return err
-	}
-	for _, c := range s.Contexts {
-		if c.Server == server && !remote.IsSameRoute(address, options, c.SSH) {
-			return exit.UsageError("several contexts reach %s by different routes; choose one with --name", server)
-		}
-	}
-	return nil
-}
-
 // askForKey reads a key from --key-file, from the terminal without echo, or from standard input.
 func askForKey(ctx context.Context, cli *kit.CLI, server string) (string, error) {
 	if key, err := cli.ReadGivenKeyFile(); key != "" || err != nil {
@@ -146,7 +103,7 @@ func askForKey(ctx context.Context, cli *kit.CLI, server string) (string, error)
 	var text string
 	var err error
 	if file, ok := cli.Std.In.(*os.File); ok && output.IsTerminal(file) {
-		text, err = ReadHidden(ctx, file, cli.Std.Err, "Access key for "+server+": ")
+		text, err = hidden.ReadLine(ctx, file, cli.Std.Err, "Access key for "+server+": ")
 	} else {
 		text, err = firstWord(cli.Std.In)
 	}
@@ -171,37 +128,6 @@ func firstWord(in io.Reader) (string, error) {
 		return "", fmt.Errorf("read the access key: %w", err)
 	}
 	return line, nil
-}
-
-// TryKey verifies the key of a context by asking the server for its owner.
-func TryKey(ctx context.Context, cli *kit.CLI, c kit.SavedContext) (*client.AccessKey, error) {
-	t := &kit.Endpoint{URL: c.Server, Key: c.Key, KeySource: "this login"}
-	cli.Endpoint = t
-	if err := t.UseTunnel(&c); err != nil {
-		return nil, err
-	}
-	cli.UseOtherMachines(t, &c, true)
-	if err := t.OpenTunnel(ctx, cli); err != nil {
-		return nil, err
-	}
-	if c.CA != "" {
-		roots, err := auth.DecodeBundle([]byte(c.CA))
-		if err != nil {
-			return nil, exit.UsageError("the certificates to verify the server with cannot be read: %w", err)
-		}
-		t.Roots = roots
-	}
-	cli.WarnOfPlainText(t)
-	api, err := client.New(t.ClientOptions(cli.Timeout))
-	if err != nil {
-		return nil, err
-	}
-	key, err := api.Whoami(ctx)
-	if err == nil && key == nil {
-		err = model.Errorf(model.Conflict,
-			"%s requires no access key, so no login is needed; use it with --server", c.Server)
-	}
-	return key, err
 }
 
 // trustServer returns the PEM certificates to verify the server with from now on. The result is empty if this machine

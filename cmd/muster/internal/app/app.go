@@ -7,13 +7,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,8 +22,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletion("APP", completeApps)
 	return kit.NewGroup("app", "Apps: identical replicas of a program, with releases and rollbacks",
 		appListCommand(cli), appShowCommand(cli), appHistoryCommand(cli), appScaleCommand(cli),
-		appRollbackCommand(cli), appRestartCommand(cli), appRecoverCommand(cli), inspect.AppLogsCommand(cli),
-		appStopCommand(cli),
+		appRollbackCommand(cli), appRestartCommand(cli), appRecoverCommand(cli), appStopCommand(cli),
 		appVerbCommand(cli, "start", "Start the replicas of a stopped app", (*client.Client).StartApp),
 		appVerbCommand(cli, "pause", "Keep a rollout from replacing further replicas", (*client.Client).PauseRollout),
 		appVerbCommand(cli, "resume", "Continue a paused rollout", (*client.Client).ResumeRollout),
@@ -49,7 +48,7 @@ func appStopCommand(cli *kit.CLI) *cobra.Command {
 			}
 			notifyOfLostFiles(cli, "stop")
 			localpath.NoteStopped(c.Context(), cli, api, o.Project, []string{o.Name})
-			return finishApp(c.Context(), cli, Wait{API: api, App: o}, w)
+			return finishApp(c.Context(), cli, await.AppWait{API: api, App: o}, w)
 		}),
 	}
 	declareAppWait(c.Flags(), &w)
@@ -74,7 +73,7 @@ func appVerbCommand(
 			if err != nil {
 				return err
 			}
-			return finishApp(c.Context(), cli, Wait{API: api, App: o, pauses: verb == "pause"}, w)
+			return finishApp(c.Context(), cli, await.AppWait{API: api, App: o, Pauses: verb == "pause"}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)
@@ -107,7 +106,7 @@ func appScaleCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			volume.PrintPlanOutcome(cli, d)
+			consent.PrintPlanOutcome(cli, d)
 			o := d.App
 			if !w.Wanted { // the plan only adds a warning
 				in := model.DeployAppInput{Project: o.Project, Name: o.Name}
@@ -115,7 +114,7 @@ func appScaleCommand(cli *kit.CLI) *cobra.Command {
 					warnOfWaiting(cli, plan)
 				}
 			}
-			return finishApp(c.Context(), cli, Wait{API: api, App: o}, w)
+			return finishApp(c.Context(), cli, await.AppWait{API: api, App: o}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)

@@ -9,12 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagepull"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -99,11 +99,11 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	if in.Image != nil {
 		imageName = *in.Image
 	}
-	plan, err := image.CallAfterPull(ctx, cli, api, imageName, func() (*model.AppPlan, error) {
+	plan, err := imagepull.CallAfterPull(ctx, cli, api, imageName, func() (*model.AppPlan, error) {
 		return planApp(ctx, api, d, in)
 	})
 	if d.plan && err == nil {
-		defer volume.PrintWarnings(cli, plan.Warnings)
+		defer consent.PrintWarnings(cli, plan.Warnings)
 		return cli.PrintResult(plan, func(w io.Writer) { printPlan(w, in.Name, plan) })
 	}
 	// With a key of the user's, the plan may refuse what has been deployed under that key already.
@@ -160,7 +160,7 @@ func completeApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFl
 		}
 	}
 	if d.pull && !d.plan {
-		if err := image.PullAgain(ctx, cli, api, *in.Image); err != nil {
+		if err := imagepull.Again(ctx, cli, api, *in.Image); err != nil {
 			return err
 		}
 	}
@@ -221,7 +221,7 @@ func printPlan(w io.Writer, name string, plan *model.AppPlan) {
 	printChanges(w, plan.Changes)
 	if len(plan.Volumes) > 0 {
 		_, _ = fmt.Fprintln(w)
-		volume.PrintPlan(w, plan.Volumes)
+		consent.PrintPlan(w, plan.Volumes)
 	}
 	if len(plan.Placements) == 0 {
 		return

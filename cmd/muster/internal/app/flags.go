@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hostflag"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
@@ -225,11 +225,11 @@ func (d *appFlags) exposure(in *model.DeployAppInput) (err error) {
 func (d *appFlags) applyHosts(in *model.DeployAppInput) (err error) {
 	in.RemoveHosts = d.removeHosts
 	for _, text := range d.removeHosts {
-		in.Hosts = slices.DeleteFunc(in.Hosts, func(h model.HostInput) bool { return host.Same(h.Host, text) })
+		in.Hosts = slices.DeleteFunc(in.Hosts, func(h model.HostInput) bool { return hostflag.Same(h.Host, text) })
 	}
 	inFile := len(in.Hosts)
 	for _, text := range d.hosts {
-		if in.Hosts, err = host.Merge(in.Hosts, text); err != nil {
+		if in.Hosts, err = hostflag.Merge(in.Hosts, text); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
@@ -26,7 +26,7 @@ func PsCommand(cli *kit.CLI) *cobra.Command {
 				project = projectOfDirectory(c.Context(), cli)
 			}
 			filter := &model.AppFilter{Project: flagvalue.NilIfEmpty(project)}
-			return Listing(cli).Print(c.Context(), cli, filter, watch)
+			return describe.AppListing(cli).Print(c.Context(), cli, filter, watch)
 		},
 	}
 	c.Flags().StringVarP(&project, "project", "p", "", "list only the apps of this `PROJECT`")
@@ -47,9 +47,4 @@ func projectOfDirectory(ctx context.Context, cli *kit.CLI) string {
 		}
 	}
 	return ""
-}
-
-// Addresses returns the published addresses of an app's current release, alone and with who reaches them.
-func Addresses(ctx context.Context, cli *kit.CLI, api *client.Client, o *client.App) (addresses, described []string) {
-	return readAddresses(ctx, cli, api, &client.Deployment{App: o, Release: &client.Release{Number: o.CurrentRelease}})
 }

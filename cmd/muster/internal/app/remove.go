@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -19,7 +20,7 @@ func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return finishApp(c.Context(), cli, Wait{API: api, App: app}, w)
+			return finishApp(c.Context(), cli, await.AppWait{API: api, App: app}, w)
 		}),
 	}
 	declareAppWait(c.Flags(), &w)

@@ -13,13 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/service"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
@@ -31,42 +29,12 @@ func appListCommand(cli *kit.CLI) *cobra.Command {
 		Args: kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			filter := &model.AppFilter{Project: flagvalue.NilIfEmpty(project)}
-			return Listing(cli).Print(c.Context(), cli, filter, watch)
+			return describe.AppListing(cli).Print(c.Context(), cli, filter, watch)
 		},
 	}
 	c.Flags().StringVar(&project, "project", "", "list only the apps of this `PROJECT`")
 	kit.DeclareWatchFlag(c.Flags(), &watch)
 	return c
-}
-
-// Listing describes the table of `muster app list`.
-func Listing(cli *kit.CLI) kit.Listing[client.App, model.AppFilter] {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3}}
-	t.AddRow("NAME", "STATUS", "READY", "RELEASE", "AGE", "REASON")
-	return kit.Listing[client.App, model.AppFilter]{
-		Table:  t,
-		Widest: map[int]string{1: string(model.AppRemoving) + kit.GoneMark},
-		AddRow: addApp,
-		All:    (*client.Client).AllApps,
-		Watch:  (*client.Client).WatchApps,
-		Object: func(e client.Event) *client.App { return e.App },
-	}
-}
-
-// addApp adds a row for an app; note is appended to its status.
-func addApp(t *output.Table, o *client.App, note string) {
-	t.AddRow(output.AppPath(o), output.AppState(o)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
-		releaseText(o),
-		phrase.Ago(time.Now(), o.CreatedAt), output.AppReason(o))
-	t.ShowSeverity(o.Severity, 1)
-}
-
-// releaseText returns the release of an app, or the two of its rollout.
-func releaseText(o *client.App) string {
-	if o.CurrentRelease == o.TargetRelease || o.CurrentRelease == 0 {
-		return output.FormatPositive(o.TargetRelease)
-	}
-	return fmt.Sprintf("%d -> %d", o.CurrentRelease, o.TargetRelease)
 }
 
 // appDetails is an app with its releases and replicas.
@@ -76,7 +44,7 @@ type appDetails struct {
 	Services []*client.Service   `json:"services"`
 	Backups  *client.AppBackups  `json:"backups"`
 	Alerts   model.AlertSettings `json:"alertSettings,omitzero"`
-	Hosts    host.List           `json:"hosts,omitempty"`
+	Hosts    describe.HostList   `json:"hosts,omitempty"`
 	Requests model.RequestStats  `json:"requests,omitzero"`
 }
 
@@ -125,12 +93,12 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o),
 		"reason", output.AppReason(o),
 		"full name", o.DomainName, "stable address", o.Address,
-		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
+		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", describe.ReleaseText(o),
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
 			o.Rollout.Surge, o.Rollout.Unavailable, output.FormatDuration(o.Rollout.Deadline)),
 	}
 	if len(d.Hosts) > 0 {
-		shown = append(shown, "requests", host.FormatRequests(d.Requests))
+		shown = append(shown, "requests", describe.Requests(d.Requests))
 	}
 	if r := shownRelease(o, d.Releases); r != nil {
 		shown = append(shown, releaseFields(r)...)
@@ -147,7 +115,7 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	output.PrintFields(w, cli.Painter(), append(shown, "created", o.CreatedAt.Format(time.RFC3339))...)
 	if len(d.Hosts) > 0 {
 		_, _ = fmt.Fprintln(w)
-		host.PrintHosts(cli, w, d.Hosts)
+		describe.PrintHosts(cli, w, d.Hosts)
 	}
 	if len(d.Services) > 0 {
 		_, _ = fmt.Fprintln(w)
@@ -155,7 +123,7 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	}
 	if len(records) > 0 {
 		_, _ = fmt.Fprintln(w)
-		volume.PrintRecords(w, records)
+		describe.PrintVolumeRecords(w, records)
 	}
 	if len(d.Releases) > 0 && d.Releases[0].Status == model.ReleaseFailed {
 		printFailure(w, d.Releases[0])
@@ -216,8 +184,8 @@ func releaseFields(r *client.Release) []string {
 		"node selector", output.FormatPairs(*cmp.Or(s.NodeSelector, &model.Map{})), "placement", placementText(r),
 		"port", output.FormatPositive(s.Port), "publish", spec.FormatPorts(ports),
 		"checks", strings.Join(checks, ", "),
-		"restart", service.FormatRestart(&client.Service{Restart: s.Restart}),
-		"registers", service.FormatRegistrations(s.RegisterWhenStable),
+		"restart", describe.Restart(&client.Service{Restart: s.Restart}),
+		"registers", describe.Registrations(s.RegisterWhenStable),
 		"stable after", output.FormatDuration(s.StableFor), "drains for", output.FormatDuration(s.DrainFor),
 	}, spec.FormatRuntime(s.Runtime)...)
 }
@@ -227,9 +195,9 @@ func printReplicas(cli *kit.CLI, w io.Writer, services []*client.Service) {
 	t.AddRow("REPLICA", "ID", "RELEASE", "STATUS", "HEALTH", "NODE", "ADDRESS", "FEED", "AGE", "REASON")
 	for _, s := range services {
 		t.AddRow(s.Name, string(s.ID), strconv.Itoa(s.Replica.Release), string(s.Status), string(s.Health),
-			service.NodeOf(s),
-			service.PublishedAddress(cli, s), service.FeedState(s), phrase.Ago(time.Now(), s.CreatedAt),
-			cmp.Or(service.ReasonOf(s), service.WhyUnpublished(s)))
+			describe.NodeOf(s),
+			describe.PublishedAddress(cli, s), describe.FeedState(s), phrase.Ago(time.Now(), s.CreatedAt),
+			cmp.Or(describe.ReasonOf(s), describe.WhyUnpublished(s)))
 	}
 	t.Print(w)
 }
@@ -276,9 +244,4 @@ func printHistory(cli *kit.CLI, w io.Writer, releases []*client.Release) {
 	if i := slices.IndexFunc(releases, failed); i >= 0 {
 		printFailure(w, releases[i])
 	}
-}
-
-// waitsForRoom reports whether replicas wait for room, and not for something else, such as a lost volume.
-func waitsForRoom(o *client.App) bool {
-	return o.WaitingReplicas > 0 && o.ReasonCode.LacksRoom()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -87,7 +87,7 @@ func (p *backupPruning) confirm(ctx context.Context, free []model.LeftoverBackup
 	if p.yes {
 		return nil
 	}
-	return access.Require(ctx, p.cli, "Delete "+sizeOfLeftovers(free)+" of backups for good?",
+	return consent.Require(ctx, p.cli, "Delete "+sizeOfLeftovers(free)+" of backups for good?",
 		model.Errorf(model.Conflict, "nothing was deleted: add --yes to delete these backups for good"))
 }
 

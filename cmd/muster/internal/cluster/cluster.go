@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/node"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -136,7 +136,7 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 		}
 		t.Print(w)
 	}
-	node.PrintConditions(cli, w, h.NodeConditions)
+	describe.PrintConditions(cli, w, h.NodeConditions)
 	printAppProblems(cli, w, h.AppProblems)
 	if len(h.Problems) > 0 {
 		printProblems(cli, w, h.ClusterHealth)

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/backup/inventory"
@@ -67,7 +67,7 @@ func backupRecoverCommand(cli *kit.CLI) *cobra.Command {
 	kit.DeclareSettings(f, func(f *pflag.FlagSet) {
 		f.StringVar(&r.machine.dataDir, "data-dir", server.DefaultDataDir,
 			"`DIRECTORY` to create for the server; with another one, you start server and agent yourself")
-		f.StringVar(&r.machine.stateDir, "state-dir", image.DefaultStateDir, "`DIRECTORY` that the agent will use")
+		f.StringVar(&r.machine.stateDir, "state-dir", nodeimage.DefaultStateDir, "`DIRECTORY` that the agent will use")
 	})
 	return c
 }

@@ -14,8 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -49,7 +50,7 @@ func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
 		return nil, model.Errorf(model.NotFound, "%s has no backup %s: see muster backup list", r.place, output.Quote(r.from))
 	}
 	p := &recoveryPlan{}
-	if p.key, err = access.ReadBackupKey(ctx, r.cli); err != nil {
+	if p.key, err = hidden.ReadBackupKey(ctx, r.cli); err != nil {
 		return nil, err
 	}
 	p.choice, err = restore.Choose(ctx, r.place, wanted, p.key)
@@ -179,6 +180,6 @@ func (r *recovery) confirmPlan(ctx context.Context, p *recoveryPlan) error {
 }
 
 func (r *recovery) ask(ctx context.Context, doubt, question, advice string) error {
-	return access.Require(ctx, r.cli, strings.ToUpper(doubt[:1])+doubt[1:]+".\n"+question,
+	return consent.Require(ctx, r.cli, strings.ToUpper(doubt[:1])+doubt[1:]+".\n"+question,
 		model.Errorf(model.Conflict, "nothing was changed, because %s: %s", doubt, advice))
 }

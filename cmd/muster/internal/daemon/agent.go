@@ -25,8 +25,8 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/internal/image/archive"
@@ -111,11 +111,11 @@ func AgentCommand(cli *kit.CLI) *cobra.Command {
 		f.StringVar(&flags.join, "join", "",
 			"`TOKEN@HOST[:PORT]` of the server to join; has no effect once this machine has joined with it")
 		addressFlags(f, &flags)
-		f.StringVar(&flags.stateDir, "state-dir", image.DefaultStateDir, "`DIRECTORY` for instances and images")
+		f.StringVar(&flags.stateDir, "state-dir", nodeimage.DefaultStateDir, "`DIRECTORY` for instances and images")
 		f.StringVar(&flags.role, "role", string(model.Compute),
 			"`ROLE` of this node: COMPUTE runs instances, SERVICE and STORAGE do not")
 		nodeFlags(f, &flags)
-		image.DeclareLimitFlags(f, &flags.images)
+		nodeimage.DeclareLimitFlags(f, &flags.images)
 		logs.Declare(f, slog.LevelInfo)
 	})
 	kit.AddVariable(c.Flags().Lookup("advertise-addr"), "AGENT_ADVERTISE_ADDR")
@@ -125,7 +125,7 @@ func AgentCommand(cli *kit.CLI) *cobra.Command {
 // buildFirstImage gives a node without images the default image. The agent also works without it, so a failure is only
 // logged.
 func buildFirstImage(ctx context.Context, stateDir string, log *slog.Logger) {
-	wasBuilt, err := image.BuildFirstImage(ctx, stateDir)
+	wasBuilt, err := nodeimage.BuildFirstImage(ctx, stateDir)
 	switch {
 	case err != nil:
 		log.Info("this node has no image yet, and the default image minimal cannot be built", "err", err)

@@ -10,8 +10,8 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/client"
-	imagecmd "github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/launchcheck"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 )
 
 // machines returns the driver for instances.
@@ -45,7 +45,7 @@ func (f *agentFlags) router(machines *launchcheck.Driver, p *network.Publisher, 
 // puller returns the downloader for images from the server.
 func (f *agentFlags) puller(api *client.Client, log *slog.Logger) *image.Puller {
 	return image.NewPuller(image.PullerOptions{
-		Store:  imagecmd.OpenStore(f.stateDir),
+		Store:  nodeimage.OpenStore(f.stateDir),
 		From:   api,
 		Limits: f.images,
 		Keep:   f.imageKeep,

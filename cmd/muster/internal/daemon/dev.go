@@ -21,10 +21,10 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	imagecmd "github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/launchcheck"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -298,7 +298,7 @@ func (t *quickstart) prepare(ctx context.Context) {
 	if t.agentErr = t.checkMachine(ctx); t.agentErr != nil {
 		return
 	}
-	_, err := imagecmd.OpenStore(t.flags.agent.stateDir).BuildMinimal(ctx, "")
+	_, err := nodeimage.OpenStore(t.flags.agent.stateDir).BuildMinimal(ctx, "")
 	if err == nil || model.CodeOf(err) == model.AlreadyExists {
 		return
 	}

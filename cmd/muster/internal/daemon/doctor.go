@@ -24,9 +24,9 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/doctor"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/server"
 )
@@ -85,7 +85,7 @@ func DoctorCommand(cli *kit.CLI) *cobra.Command {
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
 		f.StringVar(&d.id, "id", "", "`NAME` of this node; if unset, the name it joined with, else the hostname")
 		f.StringVar(&d.listen, "listen", agent.DefaultListen, "`ADDRESS` on which the agent will listen")
-		f.StringVar(&d.stateDir, "state-dir", image.DefaultStateDir, "`DIRECTORY` for instances and images")
+		f.StringVar(&d.stateDir, "state-dir", nodeimage.DefaultStateDir, "`DIRECTORY` for instances and images")
 		launcherFlags(f, &d.agentFlags)
 		f.Var(&flagvalue.Network{Prefix: &d.network}, "instance-network",
 			"`NETWORK` of the instances, as set on the server")

@@ -13,8 +13,8 @@ import (
 
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
-	"github.com/muster-cloud/muster/cmd/muster/internal/instance"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/net/loopback"
@@ -214,8 +214,8 @@ func (t *quickstart) reportInstance(ctx context.Context) error {
 }
 
 func (t *quickstart) awaitRunning(ctx context.Context, i *client.Instance) (*client.Instance, error) {
-	wait := &instance.Wait{Goal: instance.Running, Timeout: startTimeout}
-	return instance.Await(ctx, t.api, i, wait, func(*client.Instance) {})
+	wait := &await.InstanceWait{Goal: await.InstanceRunning, Timeout: startTimeout}
+	return await.Instance(ctx, t.api, i, wait, func(*client.Instance) {})
 }
 
 // ensureInstance returns the instance of an earlier run, restarted if necessary, or launches a new one.
@@ -266,8 +266,8 @@ func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 			output.FormatCount(len(instances), "instance"), t.flags.dir), nil
 	}
 	for _, i := range instances {
-		wait := &instance.Wait{Goal: instance.Terminated, Timeout: terminateTimeout}
-		_, err := instance.Await(ctx, t.api, i, wait, func(*client.Instance) {})
+		wait := &await.InstanceWait{Goal: await.InstanceTerminated, Timeout: terminateTimeout}
+		_, err := await.Instance(ctx, t.api, i, wait, func(*client.Instance) {})
 		if err != nil {
 			return "", err
 		}

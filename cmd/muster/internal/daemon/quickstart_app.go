@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/app"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/stack"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -40,7 +39,7 @@ func (t *quickstart) reportApp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wait := app.Wait{API: t.api, App: o}
+	wait := await.AppWait{API: t.api, App: o}
 	if err := wait.Run(ctx, startTimeout, func(*client.App) {}); err != nil {
 		return err
 	}
@@ -92,7 +91,15 @@ func (t *quickstart) stopApps(ctx context.Context) error {
 }
 
 // FileDeployer deploys a Compose file on a server, whatever the shared flags and the context select.
-type FileDeployer func(ctx context.Context, std kit.Std, server *kit.Endpoint, file string) (stack.Result, error)
+type FileDeployer func(ctx context.Context, std kit.Std, server *kit.Endpoint, file string) (DeployedFile, error)
+
+// DeployedFile is the project of a Compose file after its rollout.
+type DeployedFile struct {
+	Project   string
+	Status    model.ProjectStatus
+	Apps      []*client.App
+	Addresses map[string][]string // by app
+}
 
 // reportProject deploys the Compose file of --up, and prints its first address.
 func (t *quickstart) reportProject(ctx context.Context) error {

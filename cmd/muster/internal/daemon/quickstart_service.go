@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/service"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -23,7 +23,7 @@ func (t *quickstart) reportService(ctx context.Context, i *client.Instance) erro
 	if err != nil {
 		return err
 	}
-	w := service.Wait{Goal: service.Healthy, Timeout: startTimeout}
+	w := await.ServiceWait{Goal: await.ServiceHealthy, Timeout: startTimeout}
 	if s, err = w.Run(ctx, t.api, s, func(*client.Service) {}); err != nil {
 		return err
 	}

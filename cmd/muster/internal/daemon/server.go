@@ -13,10 +13,9 @@ import (
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
-	"github.com/muster-cloud/muster/cmd/muster/internal/cluster"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/internal/sys/heaptrim"
 	"github.com/muster-cloud/muster/internal/text/units"
 	"github.com/muster-cloud/muster/server"
@@ -55,14 +54,14 @@ func ServerCommand(cli *kit.CLI) *cobra.Command {
 		f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIRECTORY` for the database, images and the discovery feed")
 		f.StringVar(&o.Listen, "listen", o.Listen, "`ADDRESS` to listen on; port 0: any free port")
 		serverFlags(f, &o)
-		image.DeclareLimitFlags(f, &o.Images)
+		nodeimage.DeclareLimitFlags(f, &o.Images)
 		limitFlags(f, &o)
 		backupFlags(f, &o.Backup)
 		severalFlags(f, &o.Several)
 		logs.Declare(f, slog.LevelInfo)
 	})
 	recoveryFlags(c.Flags(), &o)
-	c.AddCommand(append(cluster.ServerCommands(cli), serverRecoverCommand(cli))...)
+	c.AddCommand(serverRecoverCommand(cli))
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hostflag"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/textfile"
@@ -117,8 +118,8 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 		Example: "  muster cert add fullchain.pem privkey.pem",
 		Args:    kit.ExactArgs(2, "the files of a certificate and of its key"),
 		RunE: func(c *cobra.Command, args []string) error {
-			chain, noChain := textfile.Read(args[0], maxFileBytes)
-			key, noKey := textfile.Read(args[1], maxFileBytes)
+			chain, noChain := textfile.Read(args[0], hostflag.MaxFileBytes)
+			key, noKey := textfile.Read(args[1], hostflag.MaxFileBytes)
 			if err := cmp.Or(noChain, noKey); err != nil {
 				return exit.UsageError("%w", err)
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/net/routing"
@@ -58,7 +58,7 @@ func confirmRemoval(ctx context.Context, cli *kit.CLI, api *client.Client, name 
 		until = "you add another certificate with muster cert add"
 	}
 	cli.Notify("warning: HTTPS ends for %s until %s", output.JoinWords(domains, "and"), until)
-	return access.RequireYes(ctx, cli, yes, "Continue?")
+	return consent.RequireYes(ctx, cli, yes, "Continue?")
 }
 
 // findStrandedDomains returns the domains for which the certificate with a name is the only valid one. Of two with that

@@ -1,8 +1,6 @@
 package host
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hostflag"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -33,7 +33,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return kit.PrintQuery(c.Context(), cli, listHosts,
-					func(w io.Writer, hosts List) { PrintHosts(cli, w, hosts) })
+					func(w io.Writer, hosts describe.HostList) { describe.PrintHosts(cli, w, hosts) })
 			},
 		},
 		&cobra.Command{
@@ -47,19 +47,6 @@ func Command(cli *kit.CLI) *cobra.Command {
 			},
 		},
 		consoleCommand(cli))
-}
-
-// PrintHosts prints a table of hosts.
-func PrintHosts(cli *kit.CLI, w io.Writer, hosts List) {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4}}
-	t.AddRow("HOST", "APP", "STATUS", "CERTIFICATE", "SETTINGS", "REASON")
-	for _, h := range hosts {
-		source := cmp.Or(h.Certificate, &model.HostCertificate{}).Source
-		t.AddRow(h.URL, cmp.Or(h.AppName, "(console)"), cmp.Or(h.State, string(h.Status)), string(source),
-			formatSettings(h), cmp.Or(h.StateReason, h.StatusReason))
-		t.ShowSeverity(h.Severity, 2)
-	}
-	t.Print(w)
 }
 
 func printNodes(cli *kit.CLI, w io.Writer, ingress *model.Ingress) {
@@ -89,7 +76,7 @@ func consoleCommand(cli *kit.CLI) *cobra.Command {
 				name = ""
 			}
 			set := func(api *client.Client, ctx context.Context) (*model.Host, error) {
-				return api.SetConsoleHost(ctx, name, listOrNone(allowFrom))
+				return api.SetConsoleHost(ctx, name, hostflag.ListOrNone(allowFrom))
 			}
 			return kit.PrintQuery(c.Context(), cli, set,
 				func(w io.Writer, h *model.Host) { printConsole(cli, w, h) })
@@ -105,28 +92,9 @@ func printConsole(cli *kit.CLI, w io.Writer, h *model.Host) {
 		_, _ = fmt.Fprintln(w, "the console has no domain")
 		return
 	}
-	PrintHosts(cli, w, []model.Host{*h})
+	describe.PrintHosts(cli, w, []model.Host{*h})
 }
 
-// List is a list of hosts in the result of a command.
-type List []model.Host
-
-// MarshalJSON writes durations as text, as the API does.
-func (l List) MarshalJSON() ([]byte, error) {
-	type shown struct {
-		model.Host
-		RequestGrace string `json:"requestGrace,omitempty"`
-	}
-	all := make([]shown, len(l))
-	for k, h := range l {
-		all[k].Host = h
-		if h.RequestGrace != 0 {
-			all[k].RequestGrace = h.RequestGrace.String()
-		}
-	}
-	var text bytes.Buffer
-	err := output.WriteJSON(&text, all)
-	return text.Bytes(), err
+func listHosts(api *client.Client, ctx context.Context) (describe.HostList, error) {
+	return api.Hosts(ctx)
 }
-
-func listHosts(api *client.Client, ctx context.Context) (List, error) { return api.Hosts(ctx) }

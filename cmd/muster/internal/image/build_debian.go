@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imageupload"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -85,7 +86,7 @@ func (b *debianBuild) run(ctx context.Context, cli *kit.CLI, name string) error 
 	if err := b.writeArchive(ctx, cli, archive); err != nil {
 		return err
 	}
-	return importImage(ctx, cli, imageImport{name: name, from: archive, source: "Debian " + b.release})
+	return importImage(ctx, cli, imageupload.Import{Name: name, From: archive, Source: "Debian " + b.release})
 }
 
 // writeArchive runs mmdebstrap, whose progress goes to standard error.

@@ -8,16 +8,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/image/archive"
 	"github.com/muster-cloud/muster/internal/text/phrase"
-	"github.com/muster-cloud/muster/internal/text/units"
 )
-
-// DefaultStateDir is the agent's default directory for instances and images.
-const DefaultStateDir = "/var/lib/muster"
 
 // Command returns `muster image`.
 func Command(cli *kit.CLI) *cobra.Command {
@@ -29,19 +24,9 @@ func Command(cli *kit.CLI) *cobra.Command {
 		buildDebianCommand(cli), buildMinimalCommand(cli))
 }
 
-// DeclareLimitFlags declares the limits for images, which server and agent share.
-func DeclareLimitFlags(f *pflag.FlagSet, l *archive.Limits) {
-	*l = l.WithDefaults()
-	flagvalue.SizeVar(f, &l.Upload, "max-image-upload", units.Byte, "maximum size of an image's archive")
-	flagvalue.SizeVar(f, &l.Unpacked, "max-image-size", units.Byte, "maximum size of an image's files")
-	f.IntVar(&l.Entries, "max-image-entries", l.Entries, "maximum number of files, directories and links in an image")
-	f.IntVar(&l.Ratio, "max-image-ratio", l.Ratio,
-		"maximum ratio of an image's unpacked size to the size of its archive")
-}
-
 func stateDirFlag(c *cobra.Command, dir *string) {
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
-		f.StringVar(dir, "state-dir", DefaultStateDir, "the agent's `DIRECTORY`, which contains its images")
+		f.StringVar(dir, "state-dir", nodeimage.DefaultStateDir, "the agent's `DIRECTORY`, which contains its images")
 	})
 }
 
@@ -89,14 +74,6 @@ func printImages(w io.Writer, images []*client.Image) {
 			phrase.Size(i.UnpackedSize), output.FormatBool(i.Boot), i.ImportedAt.Format(time.RFC3339), i.Source)
 	}
 	t.Print(w)
-}
-
-// FormatName returns an image's name, with the digest if it came from the server.
-func FormatName(name, digest string) string {
-	if digest == "" {
-		return name
-	}
-	return name + " (" + phrase.ShortDigest(digest) + ")"
 }
 
 const imageRemoveLong = `Remove an image from the server. No new instance can be launched from it. Existing

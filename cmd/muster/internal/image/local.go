@@ -4,21 +4,18 @@ package image
 
 import (
 	"io"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 )
 
-// OpenStore returns the images in an agent's state directory.
-func OpenStore(stateDir string) *image.Store { return image.Open(filepath.Join(stateDir, "images")) }
-
 func listLocalImages(cli *kit.CLI, dir string) error {
-	images, err := OpenStore(dir).List()
+	images, err := nodeimage.OpenStore(dir).List()
 	if err != nil {
 		return err
 	}
@@ -48,7 +45,7 @@ func buildMinimalCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.UsesOnly("output"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			made, err := buildMinimal(c.Context(), dir, busybox)
+			made, err := nodeimage.BuildMinimal(c.Context(), dir, busybox)
 			if err != nil {
 				return err
 			}

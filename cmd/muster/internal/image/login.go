@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/textfile"
@@ -137,7 +137,7 @@ func readPassword(in io.Reader, whole bool) (string, error) {
 
 // prompt asks for a line on a terminal, and shows what is typed only with echo.
 func prompt(ctx context.Context, cli *kit.CLI, question string, echo bool) (string, error) {
-	read := access.ReadHidden
+	read := hidden.ReadLine
 	if echo {
 		read = kit.ReadLine
 	}

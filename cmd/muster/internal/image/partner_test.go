@@ -60,20 +60,3 @@ func TestDockerLogins_MergesAllFiles(t *testing.T) {
 		t.Errorf("one: %v, %v", one, err)
 	}
 }
-
-func TestBuild_FitsTheKindOfDocker(t *testing.T) {
-	for name, c := range map[string]struct{ help, succeeds string }{
-		"buildx":             {"--load", `[ "$4" = --load ]`},
-		"the legacy builder": {"--label", `[ "$4" != --load ]`},
-		"podman":             {"--layers", `[ "$BUILDAH_FORMAT" = docker ]`},
-	} {
-		dir := t.TempDir()
-		t.Setenv("PATH", dir)
-		writeFile(t, dir+"/docker", "#!/bin/sh\necho "+c.help+"\n"+c.succeeds+"\n")
-		b := imageBuild{builder: "docker", dir: dir}
-		build, _ := b.commands(t.Context(), "image.tar")
-		if err := b.command(t.Context(), build...).Run(); err != nil {
-			t.Errorf("%s: %v: %v", name, build, err)
-		}
-	}
-}

@@ -1,20 +1,15 @@
 package inspect
 
 import (
-	"context"
 	"errors"
-	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
-	"github.com/muster-cloud/muster/internal/text/naming"
-	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/cmd/muster/internal/logs"
+	"github.com/muster-cloud/muster/internal/compose/composefile"
 )
 
 const logsLong = `Print the log of an app, a service or an instance.
@@ -39,18 +34,9 @@ const logsExamples = `  muster logs web --since 1h --grep error
   muster logs i-7
   muster logs -f --tail 20 bakery`
 
-type logsFlags struct {
-	lineFlags
-	follow, raw bool
-	tail        int
-	after       string
-	project     projectdir.Flags
-	divert      func([]appLine) error // takes the lines of an app instead of standard output
-}
-
 // LogsCommand returns the command for an INSTANCE, a SERVICE or both.
 func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
-	var flags logsFlags
+	var flags logs.Flags
 	what := map[string]string{
 		"INSTANCE": kit.InstanceArgument, "SERVICE": kit.ServiceArgument, "APP": kit.AppArgument,
 	}[of]
@@ -63,24 +49,24 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 		Args:        kit.ExactArgs(1, what),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			o := client.LogOptions{Follow: flags.follow, After: flags.after}
+			o := client.LogOptions{Follow: flags.Follow, After: flags.After}
 			if c.Flags().Changed("tail") {
-				o.Tail = &flags.tail
+				o.Tail = &flags.Tail
 			}
 			if len(args) == 0 {
-				return printProjectLogs(c.Context(), cli, o, &flags)
+				return logs.PrintProject(c.Context(), cli, o, &flags)
 			}
-			return printLogs(c.Context(), cli, logOf{args[0], of}, o, &flags)
+			return logs.Print(c.Context(), cli, logs.Source{ID: args[0], Kinds: of}, o, &flags)
 		},
 	}
 	f := c.Flags()
-	f.BoolVarP(&flags.follow, "follow", "f", false, "continue with new output")
-	f.IntVarP(&flags.tail, "tail", "n", 0,
+	f.BoolVarP(&flags.Follow, "follow", "f", false, "continue with new output")
+	f.IntVarP(&flags.Tail, "tail", "n", 0,
 		"start `LINES` before the end; if unset, with the oldest output that is kept")
-	f.StringVar(&flags.after, "after", "", "continue after this `POSITION`, which -o json prints in the field place")
-	f.BoolVar(&flags.raw, "raw", false, "print control characters unchanged on a terminal")
+	f.StringVar(&flags.After, "after", "", "continue after this `POSITION`, which -o json prints in the field place")
+	f.BoolVar(&flags.Raw, "raw", false, "print control characters unchanged on a terminal")
 	if of != "INSTANCE" {
-		flags.declare(f)
+		flags.Declare(f)
 	}
 	if strings.Contains(of, "|") {
 		acceptProject(cli, c, &flags)
@@ -88,103 +74,21 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 	return c
 }
 
-// logOf identifies a log.
-type logOf struct {
-	id    string // or a name
-	kinds string // placeholder of the argument, such as SERVICE
-}
-
-// printLogs prints a log until its end, or until ctx ends.
-func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions, flags *logsFlags) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	if of.id, err = logIDInProject(ctx, cli, api, of, flags.project); err != nil {
-		return err
-	}
-	if naming.IsAppID(of.id) || flags.lineFlags != (lineFlags{}) {
-		return printAppLogs(ctx, cli, api, of.id, o, flags)
-	}
-	lost := false
-	if o.Follow {
-		o.OnDisconnect = func(err error, _ time.Duration) {
-			if !lost {
-				cli.Notify("%s; reconnecting", cli.DescribeDisconnect(err))
+// acceptProject makes the argument of `muster logs` optional.
+func acceptProject(cli *kit.CLI, c *cobra.Command, flags *logs.Flags) {
+	kinds := strings.TrimPrefix(c.Use, "logs ")
+	c.Use = "logs [" + kinds + "]"
+	c.ValidArgsFunction = cli.CompleteArguments(kinds)
+	c.Long += "\n\nWithout a name, it prints the log of all apps of this directory's Compose project."
+	c.Flags().StringVarP(&flags.Project.Name, "project", "p", "",
+		"print the log of this `PROJECT`; if unset, the project of this directory")
+	needsName := c.Args
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			if _, _, err := flags.Project.Identify(cli); !errors.Is(err, composefile.ErrNoFile) {
+				return err
 			}
-			lost = true
 		}
+		return needsName(c, args)
 	}
-	raw := flags.raw || !output.IsTerminal(cli.Std.Out)
-	generation, dropped, said := int64(0), int64(0), time.Time{}
-	err = readLogs(ctx, api, of, o, func(p model.LogPiece) error {
-		if lost {
-			cli.Notify("reconnected")
-		}
-		lost = false
-		if generation != 0 && p.Generation != generation {
-			cli.Notify("%s restarted", output.OneLine(of.id))
-		}
-		generation = p.Generation
-		if p.Incomplete {
-			cli.Notify("output of earlier runs of %s may be missing: the node no longer has it", output.OneLine(of.id))
-		}
-		dropped += p.Skipped
-		if dropped > 0 && (p.End || time.Since(said) > time.Second) { // at most once a second
-			cli.Notify("%d bytes are missing: the node no longer has them", dropped)
-			dropped, said = 0, time.Now()
-		}
-		return printPiece(cli, p, raw)
-	})
-	if errors.Is(err, context.Canceled) {
-		return nil
-	}
-	return err
-}
-
-func readLogs(
-	ctx context.Context, api *client.Client, of logOf, o client.LogOptions, each func(model.LogPiece) error,
-) error {
-	if naming.IsServiceID(of.id) {
-		return api.ServiceLogs(ctx, model.ServiceID(of.id), o, each)
-	}
-	return api.InstanceLogs(ctx, model.InstanceID(of.id), o, each)
-}
-
-func printPiece(cli *kit.CLI, p model.LogPiece, raw bool) error {
-	if cli.Format != output.AsTable {
-		return cli.PrintRecord(p)
-	}
-	text := p.Text
-	if !raw {
-		text = output.ReplaceControls(text, "\n\t\r")
-	}
-	_, err := io.WriteString(cli.Std.Out, text)
-	return err
-}
-
-// logID resolves the argument of a logs command for an INSTANCE, a SERVICE or both. A log is read by id, so that it
-// continues with the same object after a lost connection.
-func logID(ctx context.Context, api *client.Client, kinds, given string) (string, error) {
-	switch {
-	case kinds == "SERVICE" && !naming.IsServiceID(given):
-		s, err := api.Service(ctx, model.ServiceID(given))
-		if err != nil {
-			return "", err
-		}
-		return string(s.ID), nil
-	case kinds == "INSTANCE" && !naming.IsServiceID(given) && !naming.IsInstanceID(given):
-		i, err := api.Instance(ctx, model.InstanceID(given))
-		if err != nil {
-			return "", err
-		}
-		return string(i.ID), nil
-	case kinds == "APP":
-		o, err := api.App(ctx, model.AppID(given))
-		if err != nil {
-			return "", err
-		}
-		return string(o.ID), nil
-	}
-	return kit.ResolveName(ctx, api, given)
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -163,7 +163,7 @@ func printInstanceUsages(cli *kit.CLI, w io.Writer, usages []*client.InstanceUsa
 		disk, measured := usedDisk(u.Usage)
 		t.AddRow(string(u.ID), u.Name, node, cpu, fmt.Sprintf("%d%%", u.CPULimit),
 			memory, peak, fmt.Sprintf("%d MiB", u.MemLimitMB),
-			disk, measured, volume.FormatDiskLimit(u.DiskLimitMB))
+			disk, measured, describe.DiskLimit(u.DiskLimitMB))
 	}
 	t.Print(w)
 }

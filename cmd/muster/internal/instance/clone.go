@@ -6,9 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -71,10 +72,10 @@ func (o *cloneFlags) run(ctx context.Context, cli *kit.CLI) (err error) {
 	if len(o.keyFiles) > 0 {
 		cli.Notify("warning: %s has the passwords and secrets of %s", i.Name, o.input.ID)
 	}
-	volume.PrintInstanceWarnings(ctx, cli, api, i.ID)
-	goal := Running
+	consent.PrintInstanceWarnings(ctx, cli, api, i.ID)
+	goal := await.InstanceRunning
 	if i.Desired == model.WantStopped {
-		goal = cloned
+		goal = await.InstanceCloned
 	}
 	return finishInstance(ctx, cli, api, i, newWait(o.wait, goal))
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hostflag"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -27,7 +29,7 @@ func (d *domainFlags) declare(f *pflag.FlagSet) {
 
 func (d *domainFlags) applyTo(hosts *[]model.HostInput) (err error) {
 	for _, text := range d.values {
-		if *hosts, err = host.Merge(*hosts, text); err != nil {
+		if *hosts, err = hostflag.Merge(*hosts, text); err != nil {
 			return err
 		}
 	}
@@ -44,7 +46,7 @@ func warnOfUnknownDomains(ctx context.Context, cli *kit.CLI, api *client.Client,
 		return // the update returns the same error
 	}
 	for _, name := range in.RemoveHosts {
-		if !slices.ContainsFunc(present, func(h model.Host) bool { return host.Same(h.Name+h.Path, name) }) {
+		if !slices.ContainsFunc(present, func(h model.Host) bool { return hostflag.Same(h.Name+h.Path, name) }) {
 			cli.Notify("warning: %s has no domain %s", in.ID, output.Quote(name))
 		}
 	}
@@ -52,22 +54,22 @@ func warnOfUnknownDomains(ctx context.Context, cli *kit.CLI, api *client.Client,
 
 // printWithDomains prints an instance by show, and below it a table of its domains.
 func printWithDomains(
-	cli *kit.CLI, i *client.Instance, domains host.List, show func(*kit.CLI, io.Writer, *client.Instance),
+	cli *kit.CLI, i *client.Instance, domains describe.HostList, show func(*kit.CLI, io.Writer, *client.Instance),
 ) error {
 	return cli.PrintResult(i, func(w io.Writer) {
 		show(cli, w, i)
 		if len(domains) > 0 {
 			_, _ = fmt.Fprintln(w)
-			host.PrintHosts(cli, w, domains)
+			describe.PrintHosts(cli, w, domains)
 		}
 	})
 }
 
 // printAddresses waits for the certificates of an instance's domains, and prints their links.
 func printAddresses(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID) {
-	for _, h := range host.AwaitOfInstance(ctx, api, id) {
+	for _, h := range await.InstanceHosts(ctx, api, id) {
 		if cli.Format == output.AsTable {
-			_, _ = fmt.Fprintf(cli.Std.Out, "address: %s\n", host.Describe(h))
+			_, _ = fmt.Fprintf(cli.Std.Out, "address: %s\n", describe.HostLink(h))
 		}
 	}
 }

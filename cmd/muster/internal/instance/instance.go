@@ -13,12 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
-	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
@@ -28,29 +27,28 @@ func Command(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("instance", "Instances: systemd-nspawn containers on the nodes",
 		launchCommand(cli), instanceListCommand(cli), instanceShowCommand(cli),
 		verbCommand(cli, verb{
-			use: "start", short: "Start an instance that is STOPPED or FAILED", goal: Running,
+			use: "start", short: "Start an instance that is STOPPED or FAILED", goal: await.InstanceRunning,
 			call: (*client.Client).StartInstance,
 		}),
 		verbCommand(cli, verb{
-			use: "stop", short: "Stop an instance; it keeps its id and its disk", goal: Stopped,
+			use: "stop", short: "Stop an instance; it keeps its id and its disk", goal: await.InstanceStopped,
 			call: (*client.Client).StopInstance,
 		}),
 		verbCommand(cli, verb{
-			use: "restart", short: "Stop an instance and start it again", goal: Running,
+			use: "restart", short: "Stop an instance and start it again", goal: await.InstanceRunning,
 			call: (*client.Client).RestartInstance,
 		}),
 		verbCommand(cli, verb{
 			use: "terminate", also: []string{"remove"}, short: "Delete an instance and its disk, but not its volumes",
-			goal: Terminated, call: terminateWithNotes(cli),
+			goal: await.InstanceTerminated, call: terminateWithNotes(cli),
 		}),
 		verbCommand(cli, verb{
-			use: "rescue", short: "Restart an instance once without its programs, to repair it", goal: Running,
+			use: "rescue", short: "Restart an instance once without its programs, to repair it",
+			goal: await.InstanceRunning,
 			call: (*client.Client).RescueInstance,
 		}),
-		volume.InstanceBackupCommand(cli), volume.InstanceRestoreCommand(cli), cloneCommand(cli),
-		moveCommand(cli), recoverCommand(cli),
-		updateCommand(cli), instanceLabelCommand(cli), instanceAdoptCommand(cli), inspect.LogsCommand(cli, "INSTANCE"),
-		inspect.InstanceTopCommand(cli),
+		cloneCommand(cli), moveCommand(cli), recoverCommand(cli),
+		updateCommand(cli), instanceLabelCommand(cli), instanceAdoptCommand(cli),
 	)
 	cli.SetCompletion("INSTANCE", completeInstances)
 	cli.SetCompletion("TYPE", kit.CompleteWords(spec.InstanceTypes()...))
@@ -63,7 +61,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 type verb struct {
 	use, short string
 	also       []string // aliases
-	goal       Goal
+	goal       await.InstanceGoal
 	call       verbCall
 }
 
@@ -80,7 +78,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 				return err
 			}
 			call := v.call
-			if v.goal == Running {
+			if v.goal == await.InstanceRunning {
 				call = withMountWarnings(cli, yes, call)
 			}
 			instance, err := call(api, c.Context(), model.InstanceID(args[0]))
@@ -91,7 +89,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 		},
 	}
 	w.Declare(c.Flags())
-	if v.goal == Running {
+	if v.goal == await.InstanceRunning {
 		c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if the mounts may be outdated after a restore of the server")
 	}
 	return c
@@ -171,11 +169,11 @@ func printInstance(cli *kit.CLI, w io.Writer, i *client.Instance) {
 		"problem", output.Trouble(i.Severity, i.Reason),
 		"desired", string(i.Desired), "node", output.NodeOf(i), "address", i.Addr,
 		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),
-		"image", image.FormatName(i.BaseImage, i.ImageDigest), "entrypoint", output.QuoteCommand(i.Entrypoint),
+		"image", describe.ImageName(i.BaseImage, i.ImageDigest), "entrypoint", output.QuoteCommand(i.Entrypoint),
 		"command", output.QuoteCommand(i.Command), "capabilities", strings.Join(i.Capabilities, ", "),
 		"root inside", describeRoot(i), "environment", strings.Join(i.EnvNames, ", "),
 		"labels", output.FormatPairs(i.Labels), "node selector", output.FormatPairs(i.NodeSelector),
-		"volumes", volume.FormatMounts(i.Volumes), "disk limit", volume.FormatDiskLimit(i.DiskLimitMB),
+		"volumes", describe.Mounts(i.Volumes), "disk limit", describe.DiskLimit(i.DiskLimitMB),
 		"machine", i.Machine, "generation", strconv.FormatInt(i.Generation, 10), "pid", output.FormatOptionalInt(i.PID),
 		"exit code", output.FormatOptionalInt(i.ExitCode), "created", i.CreatedAt.Format(time.RFC3339),
 		"started", output.FormatOptionalTime(i.StartedAt),

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -62,5 +62,5 @@ func confirmAdoption(ctx context.Context, cli *kit.CLI, api *client.Client, id m
 	}
 	cli.Notify("warning: once adopted, the replica %s gets no traffic of its app, "+
 		"and the app cannot use its volumes. To let the app take over, run muster instance terminate %[1]s", i.ID)
-	return access.RequireYes(ctx, cli, yes, "Take it out of its app?")
+	return consent.RequireYes(ctx, cli, yes, "Take it out of its app?")
 }

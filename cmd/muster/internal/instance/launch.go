@@ -9,12 +9,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagepull"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -89,17 +90,17 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 				instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
 				return instance, err
 			}
-			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, launch)
+			instance, err := imagepull.CallAfterPull(c.Context(), cli, api, input.Image, launch)
 			if err != nil {
 				return l.origin.ExplainError(err)
 			}
 			noteKeptLogins(cli, input)
-			volume.PrintWarnings(cli, warnings)
+			consent.PrintWarnings(cli, warnings)
 			if len(instance.Volumes)+len(input.Hosts) > 0 {
 				printLaunchWarnings(c.Context(), cli, api, instance.ID, planned)
 			}
 			noteMissingSystemd(c.Context(), cli, api, input)
-			booted, err := awaitAndPrint(c.Context(), cli, api, instance, newWait(l.wait, Running))
+			booted, err := awaitAndPrint(c.Context(), cli, api, instance, newWait(l.wait, await.InstanceRunning))
 			if err != nil {
 				return err
 			}

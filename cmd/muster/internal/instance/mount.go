@@ -5,10 +5,9 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -57,7 +56,7 @@ func printLaunchWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, 
 			}
 		}
 	}
-	volume.PrintWarnings(cli, warnings)
+	consent.PrintWarnings(cli, warnings)
 }
 
 // confirmMounts asks before an instance gets the volume of another one. The answer about a shared volume also accepts
@@ -72,7 +71,7 @@ func confirmMounts(ctx context.Context, cli *kit.CLI, planned []model.Warning) e
 		}
 	}
 	if len(shared) < len(planned) {
-		if err := access.RequireYes(ctx, cli, false, "Take it over?"); err != nil {
+		if err := consent.RequireYes(ctx, cli, false, "Take it over?"); err != nil {
 			return err
 		}
 	}
@@ -92,7 +91,8 @@ func confirmAttachments(ctx context.Context, cli *kit.CLI, api *client.Client, i
 	return confirmMounts(ctx, cli, planMounts(ctx, api, plan))
 }
 
-// noteNewVolumes names the attached volumes that the node of an instance does not have yet, which shows a mistyped name.
+// noteNewVolumes names the attached volumes that the node of an instance does not have yet, which shows a mistyped
+// name.
 func noteNewVolumes(ctx context.Context, cli *kit.CLI, api *client.Client, i *client.Instance, attached []model.VolumeMount) {
 	if len(attached) == 0 || i.Node == nil {
 		return
@@ -107,5 +107,5 @@ func noteNewVolumes(ctx context.Context, cli *kit.CLI, api *client.Client, i *cl
 			outcome.Volumes = append(outcome.Volumes, model.PlannedVolume{Volume: m.Name, Path: m.Path, Use: model.UseNew})
 		}
 	}
-	volume.PrintPlanOutcome(cli, &outcome)
+	consent.PrintPlanOutcome(cli, &outcome)
 }

@@ -13,11 +13,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -46,8 +48,8 @@ func (r *rootFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) {
 	in.RemoveVolumes = append(in.RemoveVolumes, r.removed...)
 }
 
-// noteKeptVolumes names the volumes that outlast a persistent instance. It prints a launch with the size and all mounts,
-// which also works with a server that has recorded none.
+// noteKeptVolumes names the volumes that outlast a persistent instance. It prints a launch with the size and all
+// mounts, which also works with a server that has recorded none.
 func noteKeptVolumes(ctx context.Context, cli *kit.CLI, api *client.Client, i *client.Instance) {
 	root, others := model.SplitRoot(i.Volumes)
 	if root == "" || i.Generation == 0 {
@@ -114,7 +116,7 @@ func moveCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&to, "to", "", "the new `NODE`, by id or uid")
-	volume.DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
 }
 
@@ -130,8 +132,8 @@ func moveInstance(ctx context.Context, cli *kit.CLI, in model.MoveInstanceInput,
 	if err != nil {
 		return err
 	}
-	volume.PrintWarnings(cli, m.Warnings)
-	move := volume.Move{
+	consent.PrintWarnings(cli, m.Warnings)
+	move := await.Move{
 		Name:          string(in.ID),
 		CancelCommand: "muster operations move:instance:" + string(m.Instance) + " --cancel",
 		Read:          func() (*model.ProjectMove, error) { return api.InstanceMove(ctx, m.Instance) },
@@ -168,7 +170,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&r.node, "node", "", "the new `NODE`, by id or uid; if unset, any node with capacity")
 	c.Flags().BoolVar(&r.input.AllowEmpty, "allow-empty",
 		false, "let volumes without a backup start empty, except the root volume")
-	volume.DeclareDetachFlag(c, &r.detach)
+	await.DeclareDetachFlag(c, &r.detach)
 	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
@@ -187,20 +189,20 @@ func (r *recoverFlags) run(ctx context.Context, cli *kit.CLI) error {
 	if err != nil {
 		return err
 	}
-	volume.PrintWarnings(cli, recovery.Warnings)
+	consent.PrintWarnings(cli, recovery.Warnings)
 	if r.detach {
 		return finishInstance(ctx, cli, api, recovery.Instance, nil)
 	}
 	if recovery.Job != nil {
-		j, err := volume.AwaitJob(ctx, cli, api, recovery.Job)
+		j, err := await.VolumeJob(ctx, cli, api, recovery.Job)
 		if err != nil {
 			return err
 		}
 		if cli.Format == output.AsTable {
-			volume.PrintJobOutcome(ctx, cli.Std.Out, api, j)
+			describe.PrintJobOutcome(ctx, cli.Std.Out, api, j)
 		}
 	}
-	i, failure := volume.AwaitResume(ctx, api, recovery.Instance.ID)
+	i, failure := await.Resume(ctx, api, recovery.Instance.ID)
 	if i == nil {
 		return failure
 	}

@@ -5,10 +5,9 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,7 +24,7 @@ func withMountWarnings(cli *kit.CLI, yes bool, start verbCall) verbCall {
 		warnings, _ := api.InstanceWarnings(ctx, instance.ID) // the start has succeeded in any case
 		for _, warning := range warnings {
 			if warning.Code == model.WarnVolumeLeftBehind || warning.Code == model.WarnVolumeShared {
-				volume.PrintWarnings(cli, []model.Warning{warning})
+				consent.PrintWarnings(cli, []model.Warning{warning})
 			}
 		}
 		return instance, nil
@@ -45,5 +44,5 @@ func confirmUnknownMounts(ctx context.Context, cli *kit.CLI, api *client.Client,
 	cli.Notify("warning: %s has the mounts of the server's backup, which may be outdated: %s. Compare them with "+
 		"muster volume list, and correct them with muster instance update %[1]s",
 		instance.Name, output.OneLine(strings.Join(mounts, ", ")))
-	return access.RequireYes(ctx, cli, yes, "Start it with these mounts?")
+	return consent.RequireYes(ctx, cli, yes, "Start it with these mounts?")
 }

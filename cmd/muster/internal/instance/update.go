@@ -13,13 +13,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -128,15 +129,15 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return (&spec.InputOrigin{Flags: c.Flags()}).ExplainError(err)
 			}
-			var domains host.List
+			var domains describe.HostList
 			if len(in.Hosts)+len(in.RemoveHosts) > 0 {
-				domains = host.AwaitOfInstance(c.Context(), api, i.ID)
+				domains = await.InstanceHosts(c.Context(), api, i.ID)
 			}
 			if in.Nesting != nil && i.Status == model.Running {
 				cli.Notify("a change of --nesting applies after muster instance restart %s", args[0])
 			}
 			noteNewVolumes(c.Context(), cli, api, i, in.Volumes)
-			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
+			consent.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
 			return printWithDomains(cli, i, domains, printSettings)
 		},
 	}
@@ -185,7 +186,7 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 func printSettings(cli *kit.CLI, w io.Writer, i *client.Instance) {
 	fields := []string{
 		"id", string(i.ID), "name", i.Name, "status", string(i.Status), "labels", output.FormatPairs(i.Labels),
-		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB), "volumes", volume.FormatMounts(i.Volumes),
+		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB), "volumes", describe.Mounts(i.Volumes),
 	}
 	output.PrintFields(w, cli.Painter(), append(fields, settingFields(i)...)...)
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagepull"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/schedule"
 	"github.com/muster-cloud/muster/model"
 )
@@ -56,12 +56,12 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			create := func(api *client.Client, ctx context.Context) (*model.Job, error) {
-				j, err := image.CallAfterPull(ctx, cli, api, in.Image, func() (*model.Job, error) {
+				j, err := imagepull.CallAfterPull(ctx, cli, api, in.Image, func() (*model.Job, error) {
 					return api.CreateJob(ctx, in, flags.replace)
 				})
 				if err == nil && len(in.Volumes) > 0 {
 					warnings, _ := api.JobWarnings(ctx, j.Path()) // the job exists in any case
-					volume.PrintWarnings(cli, warnings)
+					consent.PrintWarnings(cli, warnings)
 				}
 				return j, err
 			}

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/text/schedule"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -46,22 +46,13 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				t.AddRow("NAME", "APP OR IMAGE", "SCHEDULE", "NEXT", "LAST RUN", "COMMAND")
 				for _, j := range jobs {
 					t.AddRow(j.Path(), cmp.Or(j.App, j.Image), j.Schedule,
-						FormatTimes(j.NextTimes[:min(len(j.NextTimes), 1)], j.TimeZone), formatLastRun(j),
+						describe.JobTimes(j.NextTimes[:min(len(j.NextTimes), 1)], j.TimeZone), formatLastRun(j),
 						output.QuoteCommand(j.Command))
 				}
 				t.Print(w)
 			})
 		},
 	}
-}
-
-// FormatTimes returns times in the zone of their schedule.
-func FormatTimes(times []time.Time, zone string) string {
-	var texts []string
-	for _, t := range times {
-		texts = append(texts, schedule.Format(t, zone))
-	}
-	return strings.Join(texts, ", ")
 }
 
 func formatLastRun(j *model.Job) string {
@@ -90,7 +81,7 @@ func showCommand(cli *kit.CLI) *cobra.Command {
 					"user", j.User,
 					"schedule", cmp.Or(j.Schedule, "only on request"),
 					"time zone", j.TimeZone,
-					"next", FormatTimes(j.NextTimes, j.TimeZone),
+					"next", describe.JobTimes(j.NextTimes, j.TimeZone),
 					"last run", formatLastRun(j),
 					"time limit", output.FormatDuration(j.TimeLimit),
 					"start within", output.FormatDuration(j.StartWithin),

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -22,7 +22,7 @@ func confirmDataMoves(ctx context.Context, cli *kit.CLI, api *client.Client, nod
 		return err
 	}
 	printDataMoves(ctx, cli.Std.Err, api, moves)
-	return access.RequireYes(ctx, cli, yes, "Drain with this downtime?")
+	return consent.RequireYes(ctx, cli, yes, "Drain with this downtime?")
 }
 
 func planDataMoves(ctx context.Context, cli *kit.CLI, node string, hasDeadline bool) error {

@@ -13,10 +13,11 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/login"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
 	"github.com/muster-cloud/muster/model"
@@ -110,7 +111,7 @@ func (m *firstMachine) chooseContext(host string) error {
 		return err
 	}
 	isNamed := m.saved.Name != ""
-	if m.saved.Name, err = access.ChooseContextName(config, m.saved.Server, m.saved.Name); err != nil {
+	if m.saved.Name, err = login.ChooseContextName(config, m.saved.Server, m.saved.Name); err != nil {
 		return err
 	}
 	if before := config.Find(m.saved.Name); before != nil {
@@ -207,7 +208,7 @@ func (m *firstMachine) startCluster(ctx context.Context, login *remote.Connectio
 // logIn makes the context the current one. It gets a new key unless the server accepts its present one.
 func (m *firstMachine) logIn(ctx context.Context) (err error) {
 	if m.saved.Key != "" {
-		_, err = access.TryKey(ctx, m.CLI, m.saved)
+		_, err = login.TryKey(ctx, m.CLI, m.saved)
 	}
 	if m.saved.Key == "" || model.CodeOf(err) == model.Unauthenticated {
 		m.saved.Key, err = remote.CreateKey(ctx, m.tunnel.Login(), m.keyName(), m.begin)
@@ -263,7 +264,7 @@ func (m *firstMachine) printResult(node *client.Node) error {
 	}{m.saved.Name, m.saved.Server, node}
 	return m.PrintResult(result, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "logged in to %s; the context is %s\n", result.Server, result.Context)
-		PrintConditions(m.CLI, w, node.Conditions)
+		describe.PrintConditions(m.CLI, w, node.Conditions)
 		_, _ = fmt.Fprint(w, m.nextSteps())
 	})
 }

@@ -9,9 +9,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
 	"github.com/muster-cloud/muster/model"
@@ -108,7 +109,7 @@ func (m *firstMachine) describeRecovery(ctx context.Context) (call remote.Recove
 	if isBucket && call.Env["AWS_SECRET_ACCESS_KEY"] == "" && !strings.Contains(m.recovery.place, "credentials=") {
 		return call, exit.UsageError("the bucket needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	call.Key, err = access.ReadBackupKey(ctx, m.CLI)
+	call.Key, err = hidden.ReadBackupKey(ctx, m.CLI)
 	return call, err
 }
 
@@ -142,7 +143,7 @@ func (m *firstMachine) confirmRecovery(ctx context.Context, call remote.Recovery
 	if outcome.Failed {
 		return model.Errorf(model.Conflict, recoveryRefused)
 	}
-	return access.Require(ctx, m.CLI,
+	return consent.Require(ctx, m.CLI,
 		"If the cluster still runs, both would run its jobs and call other services.\nAre all its machines gone?",
 		model.Errorf(model.Conflict, "nothing was recovered: add --yes if all machines of the cluster are gone"))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/joinhost"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
@@ -163,7 +163,7 @@ func serverAddresses(ctx context.Context, cli *kit.CLI, wish string) ([]string, 
 				"other machines cannot reach %s; name an address that they reach with --host", cli.Endpoint.URL)
 		}
 		var err error
-		if wish, err = access.FindJoinHost(ctx, cli, ""); err != nil {
+		if wish, err = joinhost.Find(ctx, cli, ""); err != nil {
 			return nil, err
 		}
 	}
@@ -184,7 +184,7 @@ func serverAddresses(ctx context.Context, cli *kit.CLI, wish string) ([]string, 
 	addresses := []netip.Addr{listening.Addr().Unmap()}
 	if listening.Addr().IsUnspecified() {
 		var err error
-		if addresses, err = access.OwnAddresses(); err != nil || len(addresses) == 0 {
+		if addresses, err = joinhost.OwnAddresses(); err != nil || len(addresses) == 0 {
 			return nil, model.Errorf(model.Conflict,
 				"this machine has no address that other machines reach; name one with --host, for example of a router "+
 					"that forwards port %d", listening.Port())

@@ -12,11 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/service"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,9 +23,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("node", "Nodes: the machines of the cluster",
 		nodeListCommand(cli), nodeShowCommand(cli), nodeCordonCommand(cli), nodeUncordonCommand(cli),
 		nodeDrainCommand(cli),
-		service.NodeMaintenanceCommand(cli),
-		nodeRecoverCommand(cli),
-		inspect.NodeTopCommand(cli), nodeLabelCommand(cli), nodeRemoveCommand(cli), nodeForgetCommand(cli))
+		nodeRecoverCommand(cli), nodeLabelCommand(cli), nodeRemoveCommand(cli), nodeForgetCommand(cli))
 	cli.SetCompletion("NODE", completeNodes)
 	cli.SetCompletion("ROLE", kit.CompleteWords(model.NodeRoles()...))
 	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords(listedNodeStatuses()...))
@@ -98,7 +94,7 @@ func nodeStatus(n *client.Node) string {
 		return string(n.Status) + " (draining)"
 	case !n.Schedulable && n.Status != model.Pruned && n.Status != model.Removed:
 		return string(n.Status) + " (cordoned)"
-	case n.Status == model.Healthy && slices.ContainsFunc(n.Conditions, degradesNode):
+	case n.Status == model.Healthy && slices.ContainsFunc(n.Conditions, describe.DegradesNode):
 		return string(n.Status) + " (degraded)"
 	case n.Role == model.Storage:
 		return string(n.Status) + " (storage)"
@@ -197,13 +193,13 @@ func printNode(cli *kit.CLI, w io.Writer, n *client.Node) {
 		"allocated", fmt.Sprintf("%d%% CPU, %d MiB by %s", n.Allocated.CPUPercent,
 			n.Allocated.MemoryMB, output.FormatCount(n.Allocated.Instances, "instance")),
 		"free", fmt.Sprintf("%d%% CPU%s, %d MiB", n.Free.CPUPercent, overcommitNote(n), n.Free.MemoryMB),
-		"network", n.Subnet, "images", strings.Join(n.Images, ", "), "volumes", volume.FormatNodeVolumes(n.Volumes),
+		"network", n.Subnet, "images", strings.Join(n.Images, ", "), "volumes", describe.NodeVolumes(n.Volumes),
 		"bind mounts", strings.Join(n.HostPaths, ", "), "labels", output.FormatPairs(n.Labels),
 		"features", strings.Join(n.Features, ", "),
 		"revision", strconv.FormatInt(n.Revision, 10),
 	)
 	output.PrintFields(w, cli.Painter(), shown...)
-	PrintConditions(cli, w, n.Conditions)
+	describe.PrintConditions(cli, w, n.Conditions)
 }
 
 // showNode prints a node, and for people also its paths to other nodes.

@@ -11,11 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/project"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
@@ -66,11 +65,11 @@ func recoverNode(ctx context.Context, cli *kit.CLI, f recoverFlags) error {
 		return err
 	}
 	if f.plan || len(plan.Parts) == 0 {
-		defer volume.PrintWarnings(cli, plan.Warnings)
+		defer consent.PrintWarnings(cli, plan.Warnings)
 		return cli.PrintResult(plan, func(w io.Writer) { printRecoveryPlan(w, plan) })
 	}
 	printRecoveryPlan(cli.Std.Err, plan)
-	volume.PrintWarnings(cli, plan.Warnings)
+	consent.PrintWarnings(cli, plan.Warnings)
 	if err := confirmRecovery(ctx, cli, plan, f.yes); err != nil {
 		return err
 	}
@@ -99,7 +98,7 @@ func confirmRecovery(ctx context.Context, cli *kit.CLI, plan *model.NodeRecovery
 	if yes {
 		return nil
 	}
-	return access.Require(ctx, cli, "Continue without what was written after these backups?",
+	return consent.Require(ctx, cli, "Continue without what was written after these backups?",
 		model.Errorf(model.Conflict, "nothing has changed; to accept this plan without being asked, add --yes"))
 }
 
@@ -197,18 +196,18 @@ func finishRecovery(ctx context.Context, cli *kit.CLI, api *client.Client, recov
 func awaitPart(ctx context.Context, cli *kit.CLI, api *client.Client, part model.RecoveryPart) error {
 	var begun client.ProjectRecovery
 	for _, id := range part.JobIDs {
-		j, err := volume.AwaitJob(ctx, cli, api, &model.VolumeJob{ID: id, Status: model.JobWaiting})
+		j, err := await.VolumeJob(ctx, cli, api, &model.VolumeJob{ID: id, Status: model.JobWaiting})
 		if err != nil {
 			return err
 		}
 		begun.Jobs = append(begun.Jobs, *j)
 	}
 	if part.InstanceID != "" {
-		_, err := volume.AwaitResume(ctx, api, part.InstanceID)
+		_, err := await.Resume(ctx, api, part.InstanceID)
 		return err
 	}
 	for _, id := range part.AppIDs {
 		begun.Apps = append(begun.Apps, client.App{ID: id})
 	}
-	return project.AwaitRecovery(ctx, cli, api, part.Name, &begun)
+	return await.Recovery(ctx, cli, api, part.Name, &begun)
 }

@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/app"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -26,9 +24,6 @@ Apps with --backup-pause 0s are backed up separately.`
 const recoverLong = `Start the project's replicas of a lost node on another one, with the newest backups of
 their volumes, and wait until they run. What was written after those backups is missing.
 Apps that share volumes get the same node. The rest is as for muster app recover.`
-
-// recoverPatience limits the wait for an app after its volumes were restored.
-const recoverPatience = 30 * time.Minute
 
 func backupCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool
@@ -43,40 +38,17 @@ func backupCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			volume.PrintWarnings(cli, backup.Warnings)
+			consent.PrintWarnings(cli, backup.Warnings)
 			if !detach {
-				err = awaitJobs(c.Context(), cli, api, backup.Jobs)
+				err = await.VolumeJobs(c.Context(), cli, api, backup.Jobs)
 			}
-			out := map[string]any{"jobs": volume.WithTextDurations(backup.Jobs), "warnings": backup.Warnings}
+			out := map[string]any{"jobs": describe.WithTextDurations(backup.Jobs), "warnings": backup.Warnings}
 			return errors.Join(err,
-				cli.PrintResult(out, func(w io.Writer) { printJobs(c.Context(), w, api, backup.Jobs) }))
+				cli.PrintResult(out, func(w io.Writer) { describe.PrintJobOutcomes(c.Context(), w, api, backup.Jobs) }))
 		}),
 	}
-	volume.DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
-}
-
-// awaitJobs replaces each job by its last known state.
-func awaitJobs(ctx context.Context, cli *kit.CLI, api *client.Client, jobs []model.VolumeJob) (failure error) {
-	for k := range jobs {
-		j, err := volume.AwaitJob(ctx, cli, api, &jobs[k])
-		if !j.Ended() {
-			return err
-		}
-		jobs[k] = *j
-		failure = errors.Join(failure, err)
-	}
-	return failure
-}
-
-func printJobs(ctx context.Context, w io.Writer, api *client.Client, jobs []model.VolumeJob) {
-	for _, j := range jobs {
-		if j.Ended() {
-			volume.PrintJobOutcome(ctx, w, api, &j)
-		} else {
-			_, _ = fmt.Fprintf(w, "%s on %s: %s\n", j.ID, j.Node, output.OneLine(j.StatusReason))
-		}
-	}
 }
 
 func recoverCommand(cli *kit.CLI) *cobra.Command {
@@ -99,7 +71,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 		"`ID` of a backup of one volume; the others get their newest backup that is not later")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.AllowEmpty, "allow-empty", false, "let volumes that have no backup start empty")
-	volume.DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	cli.Consent.DeclareRecovery(c.Flags())
 	return c
 }
@@ -118,57 +90,17 @@ func recoverProject(ctx context.Context, cli *kit.CLI, in model.RecoverProjectIn
 	if err != nil {
 		return err
 	}
-	volume.PrintWarnings(cli, recovery.Warnings)
+	consent.PrintWarnings(cli, recovery.Warnings)
 	if !detach {
-		err = AwaitRecovery(ctx, cli, api, in.Name, recovery)
+		err = await.Recovery(ctx, cli, api, in.Name, recovery)
 	}
 	out := map[string]any{
-		"apps": recovery.Apps, "jobs": volume.WithTextDurations(recovery.Jobs), "warnings": recovery.Warnings,
+		"apps": recovery.Apps, "jobs": describe.WithTextDurations(recovery.Jobs), "warnings": recovery.Warnings,
 	}
 	return errors.Join(err, cli.PrintResult(out, func(w io.Writer) {
-		printJobs(ctx, w, api, recovery.Jobs)
+		describe.PrintJobOutcomes(ctx, w, api, recovery.Jobs)
 		for _, a := range recovery.Apps {
-			_, _ = fmt.Fprintln(w, recoveryText(&a))
+			_, _ = fmt.Fprintln(w, describe.RecoveredApp(&a))
 		}
 	}))
-}
-
-// AwaitRecovery waits for the jobs, migrations and apps of a project's recovery, and replaces each job and app by its
-// last known state.
-func AwaitRecovery(
-	ctx context.Context, cli *kit.CLI, api *client.Client, name string, r *client.ProjectRecovery,
-) error {
-	if err := awaitJobs(ctx, cli, api, r.Jobs); err != nil {
-		return err
-	}
-	if err := app.AwaitMigrations(ctx, cli, api, name, r.Jobs); err != nil {
-		return err
-	}
-	return awaitRecoveredApps(ctx, cli, api, r.Apps)
-}
-
-func awaitRecoveredApps(ctx context.Context, cli *kit.CLI, api *client.Client, apps []client.App) error {
-	for k := range apps {
-		current, err := api.App(ctx, apps[k].ID)
-		if err != nil {
-			return err
-		}
-		wait, last := app.Wait{API: api, App: current}, recoveryText(current)
-		err = wait.Run(ctx, recoverPatience, func(a *client.App) {
-			if text := recoveryText(a); text != last && a.StatusReason != "" {
-				cli.Notify("%s", text)
-				last = text
-			}
-		})
-		apps[k] = *wait.App
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func recoveryText(a *client.App) string {
-	text := fmt.Sprintf("%s is %s: %s", output.AppPath(a), a.Status, a.StatusReason)
-	return output.OneLine(strings.TrimSuffix(text, ": "))
 }

@@ -12,10 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
@@ -99,7 +100,7 @@ func (r *copying) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	volume.PrintWarnings(r.CLI, plan.Warnings)
+	consent.PrintWarnings(r.CLI, plan.Warnings)
 	if err := r.PrintResult(plan, func(w io.Writer) { r.printPlan(w, plan) }); err != nil || r.planOnly || !r.wait.Wanted {
 		return err
 	}
@@ -126,7 +127,7 @@ func (r *copying) backUpKept(ctx context.Context, api *client.Client) error {
 		if err != nil {
 			return err
 		}
-		if _, err := volume.AwaitJob(ctx, r.CLI, api, j); err != nil {
+		if _, err := await.VolumeJob(ctx, r.CLI, api, j); err != nil {
 			return err
 		}
 	}

@@ -5,10 +5,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -70,9 +71,9 @@ func moveProject(ctx context.Context, cli *kit.CLI, name string, f moveFlags) er
 		return err
 	}
 	if !f.cancel {
-		volume.PrintWarnings(cli, m.Warnings)
+		consent.PrintWarnings(cli, m.Warnings)
 	}
-	move := volume.Move{
+	move := await.Move{
 		Name:          m.Project,
 		CancelCommand: "muster project move " + m.Project + " --cancel",
 		Read:          func() (*model.ProjectMove, error) { return api.ProjectMove(ctx, name) },

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -194,7 +195,7 @@ func printAccess(w io.Writer, p *client.Project) {
 func printProject(ctx context.Context, cli *kit.CLI, api *client.Client, w io.Writer, p *client.Project) {
 	if p.Applied != nil {
 		shown := *p
-		shown.Applied = WithoutUndoneVersion(ctx, api, p.Name, p.Applied)
+		shown.Applied = describe.WithoutUndoneVersion(ctx, api, p.Name, p.Applied)
 		printApplied(ctx, cli, api, w, &shown)
 	}
 	printAccess(w, p)

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -69,14 +70,14 @@ func showRehearsal(ctx context.Context, cli *kit.CLI, id string, f rehearsalFlag
 			return err
 		}
 	}
-	if o, err = AwaitRehearsal(ctx, cli, api, o); err != nil {
+	if o, err = await.Rehearsal(ctx, cli, api, o); err != nil {
 		return err
 	}
 	if !f.log {
 		return cli.PrintResult(o, func(w io.Writer) {
-			PrintChecks(w, o)
-			PrintReport(w, o)
-			_, _ = fmt.Fprintln(w, DescribeResult(o))
+			describe.PrintRehearsalChecks(w, o)
+			describe.PrintRehearsalReport(w, o)
+			_, _ = fmt.Fprintln(w, describe.RehearsalResult(o))
 		})
 	}
 	log, err := api.RehearsalLog(ctx, o.ID)
@@ -90,86 +91,6 @@ func showRehearsal(ctx context.Context, cli *kit.CLI, id string, f rehearsalFlag
 	})
 }
 
-// AwaitRehearsal prints each step of a rehearsal until it has ended.
-func AwaitRehearsal(
-	ctx context.Context, cli *kit.CLI, api *client.Client, o *model.Rehearsal,
-) (*model.Rehearsal, error) {
-	began := time.Now()
-	for last := ""; o.EndedAt == nil; {
-		text := string(o.Status) + ": " + output.OneLine(o.StatusReason)
-		if o.Status == model.RehearsalRemoving {
-			text = string(o.Status) + ": removing the copy"
-		}
-		if text != last {
-			_, _ = fmt.Fprintf(cli.Std.Err, "%4.0fs  %s\n", time.Since(began).Seconds(), text)
-		}
-		last = text
-		next, err := kit.PollAgain(ctx, o, func() (*model.Rehearsal, error) { return api.Rehearsal(ctx, o.ID) })
-		if err != nil {
-			return nil, err
-		}
-		o = next
-	}
-	return o, nil
-}
-
-func resultWords(o *model.Rehearsal) string {
-	if o.Result == model.RehearsalInconclusive {
-		return "could not tell"
-	}
-	return strings.ToLower(string(o.Result))
-}
-
-// DescribeResult says in one line what a rehearsal has found, and what became of the original.
-func DescribeResult(o *model.Rehearsal) string {
-	effect := o.Project + " was not updated"
-	if o.Version > 0 {
-		effect = fmt.Sprintf("it is version %d of %s", o.Version, o.Project)
-	} else if o.NotApplied != "" {
-		effect += ": " + o.NotApplied
-	}
-	return output.OneLine(fmt.Sprintf("rehearsal %s %s: %s; %s", o.ID, resultWords(o), o.StatusReason, effect))
-}
-
-// PrintChecks prints what a rehearsal has checked, and its times.
-func PrintChecks(w io.Writer, o *model.Rehearsal) {
-	if len(o.Checks) == 0 {
-		return
-	}
-	t := &output.Table{Whole: []int{0, 1}}
-	t.AddRow("APP", "CHECK", "BEFORE", "AFTER")
-	for _, c := range o.Checks {
-		kind := strings.ReplaceAll(strings.ToLower(string(c.Kind)), "_", "-")
-		t.AddRow(c.App, cmp.Or(c.Host, kind), c.Before, c.After)
-	}
-	t.Print(w)
-	const unit = 100 * time.Millisecond
-	times := fmt.Sprintf("copy %s, old version %s", o.CopyTime.Round(unit), o.ControlTime.Round(unit))
-	if o.UpdateTime > 0 {
-		times += fmt.Sprintf(", update %s", o.UpdateTime.Round(unit))
-	}
-	if o.MigrationTime > 0 {
-		times += fmt.Sprintf(", of which migration %s", max(o.MigrationTime.Round(unit), unit))
-	}
-	_, _ = fmt.Fprintln(w, "times:", times)
-}
-
-// PrintReport prints what has differed in a rehearsal, what it has not checked, and how to accept its differences.
-func PrintReport(w io.Writer, o *model.Rehearsal) {
-	if o.Report == nil {
-		return
-	}
-	for _, f := range o.Report.Findings {
-		_, _ = fmt.Fprintf(w, "%-8s %s\n", strings.ToLower(string(f.Subject)), output.OneLine(f.Text))
-	}
-	if len(o.Report.NotChecked) > 0 {
-		_, _ = fmt.Fprintln(w, "not checked:", output.OneLine(strings.Join(o.Report.NotChecked, ", ")))
-	}
-	if o.Report.Acceptable {
-		_, _ = fmt.Fprintln(w, "if these differences are intended, repeat the update with --rehearse --accept", o.ID)
-	}
-}
-
 func listRehearsals(w io.Writer, all []model.Rehearsal) {
 	t := &output.Table{Whole: []int{0, 1}}
 	t.AddRow("ID", "RESULT", "BEGAN", "BY", "VERSION", "REASON")
@@ -179,7 +100,7 @@ func listRehearsals(w io.Writer, all []model.Rehearsal) {
 			version = fmt.Sprint(o.Version)
 		}
 		began := o.CreatedAt.Local().Format(time.DateTime)
-		t.AddRow(o.ID, resultWords(&o), began, o.Actor, version, cmp.Or(o.NotApplied, o.StatusReason))
+		t.AddRow(o.ID, describe.RehearsalResultWords(&o), began, o.Actor, version, cmp.Or(o.NotApplied, o.StatusReason))
 	}
 	t.Print(w)
 }

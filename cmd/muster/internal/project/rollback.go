@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -121,7 +121,7 @@ func (r *rollback) send(ctx context.Context, api *client.Client) (plan *model.Pr
 
 // printWarnings leaves the risks to the consent, which shows them when it asks.
 func (r *rollback) printWarnings(plan *model.ProjectPlan) {
-	volume.PrintWarnings(r.CLI, r.Consent.WithoutQuestions(warningsOf(plan), r.planOnly))
+	consent.PrintWarnings(r.CLI, r.Consent.WithoutQuestions(warningsOf(plan), r.planOnly))
 }
 
 // warningsOf returns the warnings of a project, and of its apps that change.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -98,7 +98,7 @@ func (r *rollback) confirmUndo(ctx context.Context, api *client.Client) error {
 	r.shown = true
 	question := fmt.Sprintf("Stop %s, and set aside what it has written since %s?", r.input.Name,
 		output.FormatTime(plan.Undo.DataAt))
-	return access.Require(ctx, r.CLI, question,
+	return consent.Require(ctx, r.CLI, question,
 		exit.UsageError("nothing has changed: to set these writes aside, add --yes"))
 }
 

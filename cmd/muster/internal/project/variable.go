@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
 )
@@ -120,7 +120,7 @@ func readVariables(ctx context.Context, cli *kit.CLI, args []string, inputTaken 
 
 func readValue(ctx context.Context, cli *kit.CLI, name string) (value string, err error) {
 	if terminal, isFile := cli.Std.In.(*os.File); isFile && output.IsTerminal(terminal) {
-		value, err = access.ReadHidden(ctx, terminal, cli.Std.Err, "Value of "+name+" (one line): ")
+		value, err = hidden.ReadLine(ctx, terminal, cli.Std.Err, "Value of "+name+" (one line): ")
 	} else {
 		var text []byte
 		text, err = textfile.ReadFrom(cli.Std.In, "standard input", model.MaxVariableBytes)
@@ -209,7 +209,7 @@ func applyVariables(ctx context.Context, cli *kit.CLI, api *client.Client, proje
 		}
 		_, _ = fmt.Fprintf(w, "%s, version %d: %s to replace\n", project, plan.Version, output.JoinWords(changed, "and"))
 	})
-	volume.PrintWarnings(cli, slices.DeleteFunc(plan.Warnings, cli.Consent.Accepts))
+	consent.PrintWarnings(cli, slices.DeleteFunc(plan.Warnings, cli.Consent.Accepts))
 	if err != nil || len(changed) == 0 {
 		return err
 	}

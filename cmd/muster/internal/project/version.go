@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -116,25 +116,6 @@ func compareVersions(before, after []model.VersionApp) string {
 	return strings.Join(marked, " ")
 }
 
-// WithoutUndoneVersion returns the state from which advice is made. It lacks a former version that was rolled back.
-func WithoutUndoneVersion(
-	ctx context.Context, api *client.Client, name string, state *model.AppliedProject,
-) *model.AppliedProject {
-	if state == nil || state.FormerVersion == 0 || !hasFailed(state) {
-		return state
-	}
-	versions, _ := api.ProjectVersions(ctx, name) // the failure itself matters more
-	if phrase.WasUndone(versions, state.FormerVersion) {
-		state = new(*state)
-		state.FormerVersion = 0
-	}
-	return state
-}
-
-func hasFailed(state *model.AppliedProject) bool {
-	return state.Status == model.ProjectFailed || state.Verdict.Is(model.VersionBroken)
-}
-
 func describeApplied(name string, p *model.AppliedProject) string {
 	text := fmt.Sprintf("version %d of %s is %s: %s", p.Version, name, p.Status, p.StatusReason)
 	return strings.TrimSuffix(text, ": ")
@@ -163,8 +144,8 @@ func printApplied(ctx context.Context, cli *kit.CLI, api *client.Client, w io.Wr
 	if u := p.Applied.Undo; u != nil && u.EndedAt != nil {
 		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
 	}
-	if hasFailed(p.Applied) && p.Applied.FormerVersion > 0 {
-		printDetail("do", output.RollbackAdvice(p.Name, p.Applied, DescribeOutage(ctx, api, p.Name)))
+	if describe.ProjectHasFailed(p.Applied) && p.Applied.FormerVersion > 0 {
+		printDetail("do", output.RollbackAdvice(p.Name, p.Applied, describe.Outage(ctx, api, p.Name)))
 	}
 	_, _ = fmt.Fprintln(w)
 	if len(p.Apps) == 0 {

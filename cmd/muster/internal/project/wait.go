@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -33,7 +34,7 @@ func awaitVersion(
 		}
 	})
 	if err == nil && p.Version == plan.Version && p.Status != model.ProjectFailed {
-		p, err = AwaitVerdict(ctx, api, name, p, func(reason string) { timeline.Note("", "waiting", reason, true) })
+		p, err = await.Verdict(ctx, api, name, p, func(reason string) { timeline.Note("", "waiting", reason, true) })
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
@@ -44,7 +45,7 @@ func awaitVersion(
 	case plan.Undo != nil && p.Undo != nil && p.Undo.Status == model.UndoFailed:
 		return &exit.WaitError{Text: "the rollback has failed; " + p.Undo.StatusReason}
 	case p.Version != plan.Version:
-		return newReplacedError(name)
+		return await.NewReplacedError(name)
 	case p.Status == model.ProjectDegraded && p.Verdict.Is(model.VersionBroken):
 		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken: %s; %s",
 			p.Version, name, p.Verdict.Reason, adviseOnFailure(ctx, api, name, p))}
@@ -57,38 +58,7 @@ func awaitVersion(
 }
 
 func adviseOnFailure(ctx context.Context, api *client.Client, name string, p *model.AppliedProject) string {
-	return output.FailureAdvice(name, p, DescribeOutage(ctx, api, name), "see muster why "+name)
-}
-
-// AwaitVerdict returns the state of a project once the version in state has its verdict. It calls show with each new
-// reason of the wait. It returns a *exit.WaitError at the deadline of ctx, or if the version is replaced first.
-func AwaitVerdict(
-	ctx context.Context, api *client.Client, name string, state *model.AppliedProject, show func(reason string),
-) (*model.AppliedProject, error) {
-	if !state.Verdict.Is(model.VersionPending) {
-		return state, nil
-	}
-	reason := ""
-	judged, err := api.WaitForVerdict(ctx, name, func(p *model.AppliedProject) {
-		if p.Verdict.Is(model.VersionPending) && p.Verdict.Reason != "" && p.Verdict.Reason != reason {
-			reason = p.Verdict.Reason
-			show(reason)
-		}
-	})
-	switch {
-	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, &exit.WaitError{Text: fmt.Sprintf("version %d of %s has no verdict within --wait-timeout; the server "+
-			"continues, see muster project history %[2]s", state.Version, name)}
-	case err != nil:
-		return nil, err
-	case judged.Version != state.Version, judged.Status == model.ProjectRemoved:
-		return nil, newReplacedError(name)
-	}
-	return judged, nil
-}
-
-func newReplacedError(name string) error {
-	return &exit.WaitError{Text: "a later request has changed " + name + "; see muster project history " + name}
+	return output.FailureAdvice(name, p, describe.Outage(ctx, api, name), "see muster why "+name)
 }
 
 // runsExceptStopped reports whether all apps of a project run or have completed, except those that were stopped.
@@ -100,18 +70,4 @@ func runsExceptStopped(ctx context.Context, api *client.Client, project string) 
 		}
 	}
 	return true
-}
-
-// DescribeOutage returns the reason and the remedy with which `muster why` begins if a project fails while an external
-// service that it uses is down or does not answer. Otherwise it returns "". It ignores errors, because the failure of
-// the project matters more.
-func DescribeOutage(ctx context.Context, api *client.Client, name string) string {
-	why, err := api.Why(ctx, name, 1)
-	if err != nil || why.Kind != model.KindProject || len(why.Because) == 0 || len(why.Remedies) == 0 {
-		return ""
-	}
-	if why.Remedies[0].Title != phrase.OutageRemedyTitle {
-		return ""
-	}
-	return why.Because[0] + "; " + why.Remedies[0].Text
 }

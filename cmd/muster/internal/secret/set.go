@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
-	"github.com/muster-cloud/muster/cmd/muster/internal/app"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hidden"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -93,7 +93,7 @@ func (s *setFlags) setSecret(ctx context.Context, cli *kit.CLI) error {
 	err = cli.PrintResult(out, func(w io.Writer) { printOutcome(w, out) })
 	if s.wait.Wanted {
 		for _, name := range out.Apps {
-			err = errors.Join(err, app.AwaitLatestRelease(ctx, cli, api, name, s.wait))
+			err = errors.Join(err, await.LatestRelease(ctx, cli, api, name, s.wait))
 		}
 	}
 	return err
@@ -113,7 +113,7 @@ func (s *setFlags) readValue(ctx context.Context, cli *kit.CLI) ([]byte, error) 
 		defer f.Close()
 		from = f
 	case isFile && output.IsTerminal(terminal):
-		line, err := access.ReadHidden(ctx, terminal, cli.Std.Err, "Value of "+s.input.Name+" (one line): ")
+		line, err := hidden.ReadLine(ctx, terminal, cli.Std.Err, "Value of "+s.input.Name+" (one line): ")
 		return []byte(line), err
 	}
 	return io.ReadAll(io.LimitReader(from, model.MaxSecretBytes+1))

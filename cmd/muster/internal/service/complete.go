@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -40,7 +41,7 @@ func completeServices(
 				names.Add(s.Name, string(s.ID))
 			}
 			return cobra.CompletionWithDesc(string(s.ID),
-				output.OneLine(s.Name+", "+serviceState(s)+" "+placeOf(s)))
+				output.OneLine(s.Name+", "+describe.ServiceState(s)+" "+placeOf(s)))
 		})
 	return names.AppendTo(ids), directive
 }

@@ -6,10 +6,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagepull"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 )
 
 const deployLong = `Run a program as a service in an instance. The node puts the program's files into the
@@ -80,16 +81,17 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 					return err
 				}
 			}
-			service, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Service, error) {
+			ctx := c.Context()
+			service, err := imagepull.CallAfterPull(ctx, cli, api, input.Image, func() (*client.Service, error) {
 				service, warnings, err := api.DeployServiceWithWarnings(c.Context(), input)
-				volume.PrintWarnings(cli, warnings)
+				consent.PrintWarnings(cli, warnings)
 				return service, err
 			})
 			if err != nil {
 				return d.Origin.ExplainError(err)
 			}
 			printWarnings(c.Context(), cli, api, service)
-			return finishService(c.Context(), cli, api, service, newWait(d.Wait, Healthy))
+			return finishService(c.Context(), cli, api, service, newWait(d.Wait, await.ServiceHealthy))
 		},
 	}
 	d.Declare(c.Flags())

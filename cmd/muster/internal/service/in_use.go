@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -41,7 +41,7 @@ func (g *useGuard) confirm(ctx context.Context, yes bool, ids ...model.ServiceID
 	if len(g.shown) == 0 {
 		return nil
 	}
-	return access.RequireYes(ctx, g.cli, yes, "Continue?")
+	return consent.RequireYes(ctx, g.cli, yes, "Continue?")
 }
 
 // confirmMaintenance is confirm for the services of an input, or for the external services of its node.

@@ -8,10 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -78,10 +79,10 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 				return exit.UsageError("--prune needs a file and --replace; write -f FILE --replace --prune")
 			}
 			if isList || list.prune {
-				list.wait = newWait(x.Wait, Healthy)
+				list.wait = newWait(x.Wait, await.ServiceHealthy)
 				return registerList(c.Context(), cli, all, list)
 			}
-			return registerService(c.Context(), cli, all[0], newWait(x.Wait, Healthy))
+			return registerService(c.Context(), cli, all[0], newWait(x.Wait, await.ServiceHealthy))
 		},
 	}
 	x.DeclareForRegister(c.Flags())
@@ -92,7 +93,7 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, wait *Wait) error {
+func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, wait *await.ServiceWait) error {
 	if one.Input.InstanceID == "" && !one.Input.IsExternal() {
 		return exit.UsageError("--instance is missing; name the instance in which the process runs, or give --address or a URL")
 	}
@@ -111,7 +112,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return one.Origin.ExplainError(err)
 	}
-	awaitFirstAnswer(ctx, api, service)
+	await.FirstAnswer(ctx, api, service)
 	printWarnings(ctx, cli, api, service)
 	noteChanges(cli, one.Input, previous[service.ID], service)
 	noteSettings(cli, one.Input, service)
@@ -123,10 +124,10 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
 	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 {
 		warnings, _ := api.ServiceWarnings(ctx, s.ID) // the change has succeeded in any case
-		volume.PrintWarnings(cli, slices.DeleteFunc(warnings, isAboutUse))
+		consent.PrintWarnings(cli, slices.DeleteFunc(warnings, isAboutUse))
 	}
 	if s.InstanceID != "" {
-		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
+		consent.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
 	}
 }
 
@@ -135,5 +136,6 @@ func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s
 		return
 	}
 	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case
-	volume.PrintWarnings(cli, slices.DeleteFunc(warnings, func(w model.Warning) bool { return w.Code != model.WarnManualEntry }))
+	isOther := func(w model.Warning) bool { return w.Code != model.WarnManualEntry }
+	consent.PrintWarnings(cli, slices.DeleteFunc(warnings, isOther))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
@@ -20,7 +21,7 @@ const maxServicesOfFile = 2000
 // listOptions are the flags that apply to a whole file.
 type listOptions struct {
 	prune, yes bool
-	wait       *Wait // nil without --wait
+	wait       *await.ServiceWait // nil without --wait
 }
 
 // registerList registers the services of a file. A malformed item stops all of them, and a refusal only its own.
@@ -77,7 +78,7 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o 
 		p := pruner{cli: cli, api: api, yes: o.yes, items: all, listed: applied, deadline: deadline}
 		pruneErr = p.prune(ctx, unlisted)
 	}
-	waitErr := awaitAll(ctx, api, applied, o.wait, deadline)
+	waitErr := await.Services(ctx, api, applied, o.wait, deadline)
 	table := func(w io.Writer) { serviceListing(cli).PrintTable(w, applied...) }
 	if err := cli.PrintResult(applied, table); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -36,7 +37,7 @@ func findMoves(all []spec.Registration, registered map[model.ServiceID]*client.S
 	moves := map[string]*client.Service{}
 	for name, services := range leaving {
 		for _, service := range services {
-			if isInFeed(service) {
+			if describe.IsInFeed(service) {
 				continue
 			}
 			if item, found := findReplacement(service, services, arriving[name]); found {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
 	"github.com/muster-cloud/muster/internal/sys/delay"
@@ -75,8 +77,8 @@ type pruner struct {
 	deadline time.Time         // of the wait until they work
 }
 
-// prune removes services, except leases. CONFLICT: it had to keep some, and has said why, or another command has changed
-// the services of the file.
+// prune removes services, except leases. CONFLICT: it had to keep some, and has said why, or another command has
+// changed the services of the file.
 func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
 	byName := map[string][]*client.Service{}
 	for _, service := range slices.DeleteFunc(unlisted, isLease) {
@@ -150,9 +152,9 @@ func (p pruner) registerAgain(ctx context.Context, name string) error {
 	return nil
 }
 
-// needsWorkingItems reports whether a service may go only when all items of its name work. Its removal must neither take
-// away a backend that the file has not replaced, nor end an alert while the outage may last. A file does not say which
-// item replaces which service, so all of them count. A service with a lost lookup stays in any case.
+// needsWorkingItems reports whether a service may go only when all items of its name work. Its removal must neither
+// take away a backend that the file has not replaced, nor end an alert while the outage may last. A file does not say
+// which item replaces which service, so all of them count. A service with a lost lookup stays in any case.
 func (p pruner) needsWorkingItems(service *client.Service) bool {
 	isPublishedOrFailing := len(service.RegisterWhenStable) > 0 || isFailing(service)
 	return isPublishedOrFailing && p.findLostLookup(service) == ""
@@ -173,7 +175,7 @@ func (p pruner) findObstacle(service *client.Service, whyUnready string) string 
 // findLostLookup returns a lookup that finds a service in the feed now, and would find none of its listed namesakes.
 // It returns "" if there is none.
 func (p pruner) findLostLookup(old *client.Service) string {
-	if !isInFeed(old) {
+	if !describe.IsInFeed(old) {
 		return ""
 	}
 	for _, lookup := range lookupsOf(old) {
@@ -223,7 +225,7 @@ func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string,
 		if whyUnready == "" || time.Now().After(p.deadline) {
 			return whyUnready, nil
 		}
-		if !delay.Sleep(ctx, pollPause) {
+		if !delay.Sleep(ctx, await.ServicePollPause) {
 			return "", ctx.Err()
 		}
 	}
@@ -259,8 +261,8 @@ func (p pruner) describeUnreadyItem(name string) string {
 			return fmt.Sprintf("%s is %s", identityOfService(service), service.Health)
 		case len(service.UnconfirmedChecks) > 0:
 			return fmt.Sprintf("%s is HEALTHY only by earlier runs: %s",
-				identityOfService(service), describeUnconfirmed(service))
-		case len(service.RegisterWhenStable) > 0 && !isInFeed(service):
+				identityOfService(service), await.DescribeUnconfirmed(service))
+		case len(service.RegisterWhenStable) > 0 && !describe.IsInFeed(service):
 			return identityOfService(service) + " is not in the discovery feed yet"
 		}
 	}
@@ -270,7 +272,7 @@ func (p pruner) describeUnreadyItem(name string) string {
 // describeUnreachableFeed returns a reason if the listed services with a name have entries that the server cannot send
 // to NATS now. Otherwise it returns "".
 func (p pruner) describeUnreachableFeed(ctx context.Context, name string) string {
-	if !slices.ContainsFunc(p.listed, func(s *client.Service) bool { return s.Name == name && isInFeed(s) }) {
+	if !slices.ContainsFunc(p.listed, func(s *client.Service) bool { return s.Name == name && describe.IsInFeed(s) }) {
 		return ""
 	}
 	found, err := p.api.Registrations(ctx, model.RegistrationFilter{Service: name}, false)

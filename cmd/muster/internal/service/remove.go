@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -50,7 +51,7 @@ func (r *removal) removeOne(ctx context.Context, cli *kit.CLI, api *client.Clien
 	if err != nil {
 		return err
 	}
-	return finishService(ctx, cli, api, service, newWait(r.wait, Removed))
+	return finishService(ctx, cli, api, service, newWait(r.wait, await.ServiceRemoved))
 }
 
 func (r *removal) removeSeveral(
@@ -75,8 +76,8 @@ func (r *removal) removeSeveral(
 	r.noteIfEmpty(cli, removed)
 	services := pointersTo(removed)
 	var waitErr error
-	if wait := newWait(r.wait, Removed); wait != nil {
-		waitErr = awaitAll(ctx, api, services, wait, time.Now().Add(wait.Timeout))
+	if wait := newWait(r.wait, await.ServiceRemoved); wait != nil {
+		waitErr = await.Services(ctx, api, services, wait, time.Now().Add(wait.Timeout))
 	}
 	table := func(w io.Writer) { serviceListing(cli).PrintTable(w, services...) }
 	if err := cli.PrintResult(services, table); err != nil {

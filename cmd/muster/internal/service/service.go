@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
@@ -29,19 +29,19 @@ func Command(cli *kit.CLI) *cobra.Command {
 		serviceDeployCommand(cli), serviceRegisterCommand(cli), serviceUpdateCommand(cli),
 		serviceListCommand(cli), serviceShowCommand(cli), serviceUptimeCommand(cli),
 		serviceVerbCommand(cli, serviceVerb{
-			use: "start", short: "Start a stopped or failed service", goal: Healthy,
+			use: "start", short: "Start a stopped or failed service", goal: await.ServiceHealthy,
 			call: (*client.Client).StartService,
 		}),
 		serviceVerbCommand(cli, serviceVerb{
-			use: "stop", short: "Stop a service; it keeps its id, its files and its log", goal: Stopped,
+			use: "stop", short: "Stop a service; it keeps its id, its files and its log", goal: await.ServiceStopped,
 			call: (*client.Client).StopService,
 		}),
 		serviceVerbCommand(cli, serviceVerb{
-			use: "restart", short: "Stop a service and start it again", goal: Healthy,
+			use: "restart", short: "Stop a service and start it again", goal: await.ServiceHealthy,
 			call: (*client.Client).RestartService,
 		}),
 		serviceRemoveCommand(cli), serviceLabelCommand(cli),
-		inspect.LogsCommand(cli, "SERVICE"), serviceCheckCommand(cli), serviceMaintenanceCommand(cli),
+		serviceCheckCommand(cli), serviceMaintenanceCommand(cli),
 	)
 	cli.SetCompletion("SERVICE", completeServices)
 	cli.SetCompletion("HEALTH", kit.CompleteWords(serviceHealths()...))
@@ -54,7 +54,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 // serviceVerb is a command that changes the state of one service.
 type serviceVerb struct {
 	use, short string
-	goal       Goal
+	goal       await.ServiceGoal
 	call       func(*client.Client, context.Context, model.ServiceID) (*client.Service, error)
 }
 
@@ -113,7 +113,7 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 		Widest: map[int]string{
 			2: string(model.ServiceRemoved) + kit.GoneMark,
 			3: string(model.HealthOK) + isWithheld,
-			7: feedPending,
+			7: describe.FeedPending,
 		},
 		AddRow: func(t *output.Table, s *client.Service, note string) { addService(cli, t, s, note) },
 		All:    all,
@@ -125,39 +125,11 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 // addService adds a row for a service; note is appended to its status.
 func addService(cli *kit.CLI, t *output.Table, s *client.Service, note string) {
 	t.AddRow(
-		string(s.ID), s.Name, string(s.Status)+note, healthText(s), string(s.InstanceID), NodeOf(s),
-		PublishedAddress(cli, s), FeedState(s),
+		string(s.ID), s.Name, string(s.Status)+note, healthText(s), string(s.InstanceID), describe.NodeOf(s),
+		describe.PublishedAddress(cli, s), describe.FeedState(s),
 		phrase.Ago(time.Now(), s.CreatedAt), cmp.Or(output.Trouble(s.Severity, s.Reason), listedServiceReason(s)),
 	)
 	t.ShowSeverity(s.Severity, 2, 3)
-}
-
-const feedPending = "pending"
-
-// FeedState says whether a service is in the discovery feed: yes, no, or pending for a healthy service that is about to
-// get its entries.
-func FeedState(s *client.Service) string {
-	isReady := s.Status == model.ServiceRunning && s.Health == model.HealthOK && s.Maintenance == nil
-	switch {
-	case isInFeed(s):
-		return "yes"
-	case isReady && !s.Withheld && len(s.RegisterWhenStable) > 0:
-		return feedPending
-	}
-	return "no"
-}
-
-// isInFeed reports whether a service has entries.
-func isInFeed(s *client.Service) bool {
-	return len(s.RegisterWhenStable) > 0 && s.NoEntryBecause == ""
-}
-
-// WhyUnpublished says why the entries that a service asks for are not in the feed, or returns "".
-func WhyUnpublished(s *client.Service) string {
-	if len(s.RegisterWhenStable) == 0 {
-		return ""
-	}
-	return s.NoEntryBecause
 }
 
 const isWithheld = " (withheld)"
@@ -178,60 +150,7 @@ func listedServiceReason(s *client.Service) string {
 	if s.Withheld {
 		return "not in the discovery feed: " + s.NoEntryBecause
 	}
-	return ReasonOf(s)
-}
-
-// NodeOf returns the id of a service's node, or an empty string if it has none.
-func NodeOf(s *client.Service) string {
-	if s.Node == nil {
-		return ""
-	}
-	return string(s.Node.ID)
-}
-
-// PublishedAddress returns the published address of a service that has the widest audience, and names that audience;
-// empty if it has none.
-func PublishedAddress(cli *kit.CLI, s *client.Service) string {
-	if s.Address != "" {
-		return naming.Endpoint(s.Address, s.Port) + " (external)"
-	}
-	if s.Node == nil || s.Status == model.ServiceRemoved {
-		return ""
-	}
-	published := &model.Service{ServiceSettings: model.ServiceSettings{Port: s.Port}}
-	published.SetPorts(s.Ports)
-	p := phrase.WidestPort(published, s.Node.PublishAddress)
-	if p.Port == 0 {
-		return ""
-	}
-	host, audience := Listener(cli, s, p.Address)
-	at := net.JoinHostPort(host, strconv.Itoa(p.Port))
-	if p.Protocol != model.TCP {
-		at += "/" + strings.ToLower(string(p.Protocol))
-	}
-	return at + " (" + audience + ")"
-}
-
-// Listener returns an address at which a forwarded port of a placed service answers, and who reaches that port. given
-// is the address that the port names, or "".
-func Listener(cli *kit.CLI, s *client.Service, given string) (host, audience string) {
-	return phrase.Listener(cmp.Or(given, s.Node.PublishAddress), cli.ShownAddress(s.Node.Addr))
-}
-
-// ReasonOf returns the observed problem, or else the status reason.
-func ReasonOf(s *client.Service) string {
-	if s.Severity.IsProblem() {
-		return cmp.Or(s.Reason, s.StatusReason)
-	}
-	return s.StatusReason
-}
-
-// serviceState returns the status and, for a running service, its health.
-func serviceState(s *client.Service) string {
-	if s.Status == model.ServiceRunning {
-		return string(s.Status) + " and " + string(s.Health)
-	}
-	return string(s.Status)
+	return describe.ReasonOf(s)
 }
 
 func serviceShowCommand(cli *kit.CLI) *cobra.Command {
@@ -266,7 +185,7 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 
 func externalFields(s *client.Service) []string {
 	return slices.Concat(
-		[]string{"address", naming.Endpoint(s.Address, s.Port) + " (external)", "node", NodeOf(s)},
+		[]string{"address", naming.Endpoint(s.Address, s.Port) + " (external)", "node", describe.NodeOf(s)},
 		feedFields(s),
 		[]string{
 			"created", s.CreatedAt.Format(time.RFC3339), "removed", output.FormatOptionalTime(s.RemovedAt),
@@ -277,7 +196,7 @@ func externalFields(s *client.Service) []string {
 
 func feedFields(s *client.Service) []string {
 	return []string{
-		"registers", FormatRegistrations(s.RegisterWhenStable), "DNS name", dnsNames(s),
+		"registers", describe.Registrations(s.RegisterWhenStable), "DNS name", dnsNames(s),
 		"not registered because", s.NoEntryBecause,
 		"stable after", output.FormatDuration(s.StableFor),
 	}
@@ -286,9 +205,9 @@ func feedFields(s *client.Service) []string {
 func hostedFields(cli *kit.CLI, s *client.Service) (shown []string) {
 	shown = append(
 		shown,
-		"desired", string(s.Desired), "instance", instanceOf(s), "node", NodeOf(s),
+		"desired", string(s.Desired), "instance", instanceOf(s), "node", describe.NodeOf(s),
 		"runs by", announcedText(s.Announced),
-		"port", output.FormatPositive(s.Port), "forwarded port", PublishedAddress(cli, s),
+		"port", output.FormatPositive(s.Port), "forwarded port", describe.PublishedAddress(cli, s),
 		"ports", spec.FormatPorts(s.Runtime.Ports),
 		"files from", s.DeployURL, "sha256", s.SHA256, "command", output.QuoteCommand(s.Command),
 		"environment", strings.Join(s.EnvNames, ", "),
@@ -297,7 +216,7 @@ func hostedFields(cli *kit.CLI, s *client.Service) (shown []string) {
 	shown = append(shown, spec.FormatRuntime(s.Runtime)...)
 	shown = append(
 		shown,
-		"user", s.User, "directory", s.Dir, "restart", FormatRestart(s), "restarts", strconv.Itoa(s.Restarts),
+		"user", s.User, "directory", s.Dir, "restart", describe.Restart(s), "restarts", strconv.Itoa(s.Restarts),
 		"generation", strconv.FormatInt(s.Generation, 10), "pid", output.FormatOptionalInt(s.PID),
 		"exit code", output.FormatOptionalInt(s.ExitCode),
 	)
@@ -324,14 +243,6 @@ func announcedText(announced bool) string {
 		return "another program; muster only checks it"
 	}
 	return ""
-}
-
-// FormatRestart describes the restart policy; empty for a service that was only registered.
-func FormatRestart(s *client.Service) string {
-	if s.Announced {
-		return ""
-	}
-	return phrase.Restart(s.Restart)
 }
 
 // printChecks prints the checks with the first line of their output.
@@ -372,30 +283,4 @@ func printChecks(cli *kit.CLI, w io.Writer, s *client.Service) {
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(strings.TrimLeft(text, " \t\r\n"), "\n")
 	return strings.TrimRight(line, " \t\r")
-}
-
-// FormatRegistrations describes the entries that a service publishes, separated by commas.
-func FormatRegistrations(specs []model.RegistrationSpec) string {
-	texts := make([]string, len(specs))
-	for i, r := range specs {
-		texts[i] = registrationText(r)
-	}
-	return strings.Join(texts, ", ")
-}
-
-func registrationText(r model.RegistrationSpec) string {
-	text := r.Cluster + "/" + r.Protocol
-	if r.Service != "" {
-		text += "/" + r.Service
-	}
-	if r.Address != "" {
-		text += " at " + r.Address
-	}
-	if r.Port != nil {
-		text += " port " + strconv.Itoa(*r.Port)
-	}
-	if len(r.Annotations) > 0 {
-		text += " " + output.FormatPairs(r.Annotations)
-	}
-	return text
 }

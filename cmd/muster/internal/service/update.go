@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
@@ -64,9 +65,9 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return x.Origin.ExplainError(err)
 			}
-			awaitFirstAnswer(c.Context(), api, service)
+			await.FirstAnswer(c.Context(), api, service)
 			printWarnings(c.Context(), cli, api, service)
-			return finishService(c.Context(), cli, api, service, newWait(x.Wait, Healthy))
+			return finishService(c.Context(), cli, api, service, newWait(x.Wait, await.ServiceHealthy))
 		},
 	}
 	x.DeclareForUpdate(c.Flags())

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
 	"github.com/muster-cloud/muster/model"
@@ -58,7 +58,7 @@ func (u *serviceUpdate) confirmReplacedChecks(ctx context.Context, cli *kit.CLI,
 		return nil
 	}
 	cli.Notify("a --check with a kind replaces all checks; without a kind, it changes only the keys that you give")
-	return access.RequireYes(ctx, cli, u.yes, "Continue?")
+	return consent.RequireYes(ctx, cli, u.yes, "Continue?")
 }
 
 // isUpgradeOfPortCheck reports whether one HTTP check takes the place of the only check, which is of the kind TCP.

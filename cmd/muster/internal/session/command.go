@@ -1,15 +1,9 @@
 package session
 
 import (
-	"context"
-	"os/signal"
-	"strings"
-	"syscall"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
@@ -74,61 +68,6 @@ func checkNameAndCommand(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// attachCommand runs a command with the streams of this process, and returns its exit code as an error.
-func attachCommand(ctx context.Context, cli *kit.CLI, t *target, request model.ExecRequest, stdin bool) error {
-	t.paths.Command = t.describeCommand(request)
-	finishWatch, err := t.watchCopies(ctx, cli)
-	if err != nil {
-		return err
-	}
-	defer finishWatch()
-	streams := client.ExecStreams{Stdout: cli.Std.Out, Stderr: cli.Std.Err}
-	if stdin {
-		streams.Stdin = cli.Std.In
-	}
-	if !request.Terminal {
-		exited, err := t.exec(ctx, request, streams)
-		return execEnded(ctx, cli, request, exited, err)
-	}
-	// These signals would otherwise end this process and leave the terminal in raw mode.
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGQUIT)
-	defer stop()
-	s := openScreen(cli.Std.In, cli.Std.Out)
-	defer s.close()
-	restored := context.AfterFunc(ctx, s.close) // even if the output blocks
-	defer restored()
-	size := s.size()
-	request.Rows, request.Columns, streams.Resize = size.Rows, size.Columns, s.sizes
-	if stdin {
-		streams.Stdin = s
-	}
-	exited, err := t.exec(ctx, request, streams)
-	s.close() // before messages are printed
-	return execEnded(ctx, cli, request, exited, err)
-}
-
-// execEnded prints why a command did not run, and returns its exit code as an error.
-func execEnded(ctx context.Context, cli *kit.CLI, request model.ExecRequest, exited model.ExecExited, err error) error {
-	const notFound = 127
-	command := request.Command[0]
-	switch {
-	case ctx.Err() != nil:
-		cli.Notify("interrupted; the command was killed")
-		return exit.Status(exit.Interrupted)
-	case err != nil:
-		return err
-	case exited.Failure != "":
-		cli.Notify("%s could not be run: %s", output.OneLine(command), output.OneLine(exited.Failure))
-		notInPath := exited.Code == notFound && !strings.Contains(command, "/")
-		if notInPath && !request.Tools {
-			cli.Notify("muster exec --tools brings a shell and common programs")
-		}
-		if exited.Code == exit.OK {
-			exited.Code = exit.CannotRun
-		}
-	}
-	if exited.Code != exit.OK {
-		return exit.Status(exited.Code)
-	}
-	return nil
+func declareReplica(f *pflag.FlagSet, number *int) {
+	f.IntVar(number, "replica", 0, "`NUMBER` of the app's replica; if unset, the first healthy one")
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/attach"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 )
@@ -51,19 +52,19 @@ func ExecCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t, err := findTarget(c.Context(), cli, args[0], replica)
+			t, err := attach.FindTarget(c.Context(), cli, args[0], replica)
 			if err != nil {
 				return err
 			}
-			if inheritEnv && t.service == nil {
+			if inheritEnv && t.Service == nil {
 				return exit.UsageError("--inherit-env is for apps and services, and %s is an instance; use --env",
-					t.instance)
+					t.Instance)
 			}
-			t.inheritEnv = inheritEnv || t.app != "" && !c.Flags().Changed("inherit-env")
-			if !t.inheritEnv && !c.Flags().Changed("inherit-env") {
-				t.noteMissingVariables(c.Context(), cli)
+			t.InheritEnv = inheritEnv || t.App != "" && !c.Flags().Changed("inherit-env")
+			if !t.InheritEnv && !c.Flags().Changed("inherit-env") {
+				t.NoteMissingVariables(c.Context(), cli)
 			}
-			return attachCommand(c.Context(), cli, t, request, e.stdin)
+			return attach.Run(c.Context(), cli, t, request, e.stdin)
 		},
 	}
 	e.declare(cli, c.Flags())

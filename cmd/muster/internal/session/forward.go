@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/attach"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -37,7 +38,7 @@ type forwarder struct {
 	name     string
 	replica  int
 	address  string
-	target   *target
+	target   *attach.Target
 	printing sync.Mutex
 }
 
@@ -88,11 +89,11 @@ func (f *forwarder) run(ctx context.Context, pairs []portPair) (err error) {
 	if _, err := netip.ParseAddr(f.address); err != nil {
 		return exit.UsageError("--address %s is not an IP address; use for example 127.0.0.1", output.Quote(f.address))
 	}
-	if f.target, err = findTarget(ctx, f.cli, f.name, f.replica); err != nil {
+	if f.target, err = attach.FindTarget(ctx, f.cli, f.name, f.replica); err != nil {
 		return err
 	}
 	if len(pairs) == 0 {
-		s := f.target.service
+		s := f.target.Service
 		if s == nil || s.Port == 0 {
 			return exit.UsageError("the port is missing; write for example muster forward %s 5432", f.name)
 		}
@@ -136,15 +137,15 @@ func (f *forwarder) acceptConnections(ctx context.Context, group *errgroup.Group
 }
 
 func (f *forwarder) relayConnection(ctx context.Context, conn net.Conn, port int) error {
-	instance := f.target.instance
-	if f.target.app != "" {
-		s, err := f.target.findReplica(ctx, f.target.app, f.name, f.replica)
+	instance := f.target.Instance
+	if f.target.App != "" {
+		s, err := f.target.FindReplica(ctx, f.target.App, f.name, f.replica)
 		if err != nil {
 			return err
 		}
 		instance = s.InstanceID
 	}
-	return f.target.api.Forward(ctx, instance, port, conn)
+	return f.target.API.Forward(ctx, instance, port, conn)
 }
 
 // reportFailure prints why a connection has failed, unless its local program has left.

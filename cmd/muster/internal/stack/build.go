@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagebuild"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/protocol/readahead"
@@ -22,7 +22,7 @@ type sharedBuild struct {
 }
 
 func (u *up) buildImages(ctx context.Context) error {
-	builder := image.Builder{CLI: u.CLI, API: u.api, Program: u.flags.builder, Dir: u.project.Files.Dir()}
+	builder := imagebuild.Builder{CLI: u.CLI, API: u.api, Program: u.flags.builder, Dir: u.project.Files.Dir()}
 	for _, b := range groupBuilds(u.project) {
 		u.Notify("building %s", output.JoinWords(b.names, "and"))
 		built, err := builder.BuildService(ctx, b.Build, u.chooseImportNames(b.names))

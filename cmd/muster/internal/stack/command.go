@@ -40,7 +40,7 @@ type upFlags struct {
 	keepData, replaceData        []string
 	pruneFiles                   []string
 	inPlace                      optionalBool
-	consent                      consent
+	consent                      consentFlags
 	builder                      string
 	backup                       optionalBool
 	rehearsal                    rehearsalFlags

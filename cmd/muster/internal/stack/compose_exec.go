@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/attach"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/session"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/model"
 )
@@ -40,7 +40,7 @@ func (e *commandFlags) declare(f *pflag.FlagSet) {
 }
 
 // streams returns a command that says only what becomes of the terminal and the input.
-func (e *commandFlags) streams(std kit.Std, f *pflag.FlagSet) (c session.Command, _ error) {
+func (e *commandFlags) streams(std kit.Std, f *pflag.FlagSet) (c attach.Command, _ error) {
 	c.Stdin = e.stdin
 	c.Terminal = output.IsTerminal(std.In) && output.IsTerminal(std.Out)
 	if f.Changed("no-tty") {
@@ -125,7 +125,7 @@ func cpCommand(cc *composeCLI) *cobra.Command {
 		Args:        kit.ExactArgs(2, "a source and a destination"),
 		Annotations: kit.Ignores("output", "no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			files, err := session.ParseCopy(args[0], args[1])
+			files, err := attach.ParseCopy(args[0], args[1])
 			if err != nil {
 				return err
 			}

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/logs"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
 )
@@ -72,14 +72,14 @@ func withLockedStreams(cli *kit.CLI) *kit.CLI {
 	locked, mu := *cli, &sync.Mutex{}
 	for _, w := range []*io.Writer{&locked.Std.Out, &locked.Std.Err} {
 		if _, isFile := (*w).(*os.File); !isFile {
-			*w = inspect.LockedWriter{Lock: mu, To: *w}
+			*w = logs.LockedWriter{Lock: mu, To: *w}
 		}
 	}
 	return &locked
 }
 
 type composeLogs struct {
-	inspect.LogRequest
+	logs.Request
 	style lineStyle
 	tail  string
 	index int
@@ -147,7 +147,7 @@ func (l *composeLogs) follow(ctx context.Context, p *liveProject, services []str
 	err := p.poll(reading, func() (bool, error) {
 		apps, _ := p.selectApps(services) // a service that was removed has ended
 		for _, a := range apps {
-			if request := l.LogRequest; !followed[a.ID] {
+			if request := l.Request; !followed[a.ID] {
 				followed[a.ID] = true
 				request.Print = activity.track(l.Print)
 				readers.Go(func() error { return request.Read(reading, p.CLI, p.api, []string{string(a.ID)}) })

@@ -12,10 +12,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
@@ -122,7 +123,7 @@ func (r *composeRun) launchAfterBackup(
 	if err != nil {
 		return nil, err
 	}
-	volume.PrintWarnings(r.CLI, launch.Warnings)
+	consent.PrintWarnings(r.CLI, launch.Warnings)
 	if launch.Service != nil {
 		return launch.Service, nil
 	}
@@ -130,7 +131,7 @@ func (r *composeRun) launchAfterBackup(
 	for _, job := range launch.BackupJobs {
 		j, err := r.api.VolumeJob(ctx, job)
 		if err == nil {
-			_, err = volume.AwaitJob(ctx, r.live.reporter(), r.api, j)
+			_, err = await.VolumeJob(ctx, r.live.reporter(), r.api, j)
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

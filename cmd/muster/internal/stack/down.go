@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -35,7 +35,7 @@ type down struct {
 	*kit.CLI
 	project       projectdir.Flags
 	wait          kit.WaitFlags
-	consent       consent
+	consent       consentFlags
 	volumes, plan bool
 	profiles      []string // of muster compose
 	// prepare, unless nil, runs after the questions and before the removal.
@@ -155,7 +155,7 @@ func (d *down) removeCopy(ctx context.Context, api *client.Client, r *Result) (e
 
 // printWarnings leaves the risks to the consent, which shows them when it asks.
 func (d *down) printWarnings(warnings []model.Warning) {
-	volume.PrintWarnings(d.CLI, d.Consent.WithoutQuestions(warnings, d.plan))
+	consent.PrintWarnings(d.CLI, d.Consent.WithoutQuestions(warnings, d.plan))
 }
 
 func (d *down) sendRemoval(

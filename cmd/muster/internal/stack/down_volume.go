@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
@@ -159,5 +159,5 @@ func (d *down) confirmDeletion(ctx context.Context, api *client.Client, r *Resul
 	printSection(d.Std.Err, "data to delete", rows)
 	d.Notify("warning: %s of %s would be deleted on the cluster %s", output.FormatCount(len(rows), "volume"),
 		r.Project, d.DescribeCluster())
-	return access.RequireYes(ctx, d.CLI, false, "Continue?")
+	return consent.RequireYes(ctx, d.CLI, false, "Continue?")
 }

@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
+	"github.com/muster-cloud/muster/cmd/muster/internal/hostflag"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/model"
@@ -20,7 +22,7 @@ func (u *up) addHosts() error {
 		if err != nil {
 			return err
 		}
-		h, err := host.Parse(text)
+		h, err := hostflag.Parse(text)
 		if err != nil {
 			return exit.UsageError("--host for %s: %w", s.Name, err)
 		}
@@ -54,10 +56,10 @@ func (u *up) cutService(flag, given string) (*compose.Service, string, error) {
 // awaitHosts returns the URLs of an app, each with its problem if it has one. It adds to u.downURLs if the
 // command waits for this app and no rollout has judged it.
 func (u *up) awaitHosts(ctx context.Context, o *client.App) (urls []string) {
-	hosts := host.Await(ctx, u.api, o.ID)
+	hosts := await.AppHosts(ctx, u.api, o.ID)
 	isAwaited := u.flags.wait.Wanted && u.project.Service(o.Name) != nil
 	for _, h := range hosts {
-		urls = append(urls, host.Describe(h))
+		urls = append(urls, describe.HostLink(h))
 		if h.State == "DOWN" && isAwaited && !u.isJudged(o) {
 			u.downURLs = append(u.downURLs, h.URL)
 		}
@@ -75,7 +77,7 @@ func (u *up) isJudged(o *client.App) bool {
 
 // checkServedURLs fails if the update has left a domain down.
 func (u *up) checkServedURLs(ctx context.Context) error {
-	err := host.AwaitRepaired(ctx, u.api, u.downURLs)
+	err := await.Repaired(ctx, u.api, u.downURLs)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
+	"github.com/muster-cloud/muster/cmd/muster/internal/imagepull"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
@@ -85,7 +85,7 @@ func (u *up) applyPullPolicy(ctx context.Context, s *compose.Service, pulled map
 	if shown := s.Hide("image", name); shown != name {
 		cli.Std.Err = replacingWriter{strings.NewReplacer(name, shown), u.Std.Err}
 	}
-	err = image.PullAgain(ctx, &cli, u.api, name)
+	err = imagepull.Again(ctx, &cli, u.api, name)
 	pulled[name] = err == nil
 	return err
 }

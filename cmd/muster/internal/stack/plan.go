@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/job"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
@@ -347,10 +347,10 @@ func (u *up) printWarnings(plan *model.ProjectPlan) {
 		return isAsked || u.isAnswered(w) || slices.Contains(u.warned, w)
 	})
 	if !u.printsAll() {
-		warnings = volume.WithoutRoutineWarnings(warnings)
+		warnings = consent.WithoutRoutineWarnings(warnings)
 	}
 	u.warned = append(u.warned, warnings...)
-	volume.PrintWarnings(u.CLI, warnings)
+	consent.PrintWarnings(u.CLI, warnings)
 }
 
 // jobRows describes the jobs that change, with their next times.
@@ -358,7 +358,7 @@ func jobRows(plan *model.ProjectPlan) (rows []row) {
 	for _, j := range plan.Jobs {
 		text := "runs only on request"
 		if len(j.NextTimes) > 0 {
-			text = "runs next on " + job.FormatTimes(j.NextTimes, j.TimeZone)
+			text = "runs next on " + describe.JobTimes(j.NextTimes, j.TimeZone)
 		}
 		switch j.Action {
 		case model.ActionCreate:

@@ -35,8 +35,8 @@ type Question struct {
 	Risk    string `json:"risk,omitzero"` // if the server refuses the effect
 }
 
-// codesOfYes returns the questions that --yes answers. None is a risk. Don't add any: existing scripts would answer them
-// unasked.
+// codesOfYes returns the questions that --yes answers. None is a risk. Don't add any: existing scripts would answer
+// them unasked.
 func codesOfYes() []string {
 	return []string{codeTakeOver, codeClose, codeLargeCopy, model.WarnMountChanged}
 }
@@ -56,12 +56,12 @@ func isQuestion(w model.Warning) bool {
 	return w.Risk != "" || slices.Contains(askedWarnings(), w.Code)
 }
 
-// consent adds --yes to the answers of --acknowledge.
-type consent struct {
+// consentFlags adds --yes to the answers of --acknowledge.
+type consentFlags struct {
 	yes bool
 }
 
-func (c *consent) declare(cli *kit.CLI, f *pflag.FlagSet, yesUsage string) {
+func (c *consentFlags) declare(cli *kit.CLI, f *pflag.FlagSet, yesUsage string) {
 	f.BoolVarP(&c.yes, "yes", "y", false, yesUsage)
 	cli.Consent.Declare(f, slices.Concat(codesOfYes(), askedWarnings(), []string{
 		codeIgnoredFile, codeTakeOverCopy, model.WarnMigrationInterrupted, model.WarnVariablesDiffer,
@@ -69,13 +69,13 @@ func (c *consent) declare(cli *kit.CLI, f *pflag.FlagSet, yesUsage string) {
 	})...)
 }
 
-func (c *consent) answers(cli *kit.CLI, question model.Warning) bool {
+func (c *consentFlags) answers(cli *kit.CLI, question model.Warning) bool {
 	isAnsweredByYes := c.yes && slices.Contains(codesOfYes(), question.Code)
 	return isAnsweredByYes || cli.Consent.Accepts(question)
 }
 
 // confirm returns CONFLICT unless the flags or the user answer all questions with yes.
-func (c *consent) confirm(ctx context.Context, cli *kit.CLI, questions ...model.Warning) error {
+func (c *consentFlags) confirm(ctx context.Context, cli *kit.CLI, questions ...model.Warning) error {
 	isAnswered := func(question model.Warning) bool { return c.answers(cli, question) }
 	return cli.Consent.Confirm(ctx, slices.DeleteFunc(slices.Clone(questions), isAnswered))
 }

@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/project"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -63,7 +64,7 @@ func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
 	case err != nil:
 		return u.project.ExplainError(err)
 	}
-	o, err := project.AwaitRehearsal(ctx, u.CLI, u.api, begun)
+	o, err := await.Rehearsal(ctx, u.CLI, u.api, begun)
 	if err != nil {
 		u.cancelRehearsal(ctx, begun)
 		if ctx.Err() != nil { // the usual message says that the server continues
@@ -74,11 +75,11 @@ func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
 	u.hideSecretsIn(o)
 	u.result.Rehearsal = o
 	if u.Format == output.AsTable {
-		project.PrintChecks(u.Std.Err, o)
+		describe.PrintRehearsalChecks(u.Std.Err, o)
 		u.printRehearsalLog(ctx, o)
-		project.PrintReport(u.Std.Err, o)
+		describe.PrintRehearsalReport(u.Std.Err, o)
 	}
-	summary := project.DescribeResult(o)
+	summary := describe.RehearsalResult(o)
 	switch {
 	case o.Result != model.RehearsalPassed || o.NotApplied != "":
 		return errors.Join(&exit.WaitError{Text: summary}, u.PrintResult(u.result, func(io.Writer) {}))

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/project"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/model"
 )
 
 func (u *up) describeOutage(ctx context.Context) string {
-	return u.project.HideSecrets(project.DescribeOutage(ctx, u.api, u.result.Project))
+	return u.project.HideSecrets(describe.Outage(ctx, u.api, u.result.Project))
 }
 
 // withUsefulUndo returns the state from which advice is made. It lacks the undo if the update cannot have changed data.

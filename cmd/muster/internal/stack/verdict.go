@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/project"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -23,7 +24,7 @@ func (u *up) awaitVerdict(ctx context.Context, deadline time.Time) error {
 	name := u.result.Project
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	state, err := project.AwaitVerdict(waiting, u.api, name, u.state, func(reason string) {
+	state, err := await.Verdict(waiting, u.api, name, u.state, func(reason string) {
 		printLine(u.Std.Err, "waiting: %s", u.project.HideSecrets(reason))
 	})
 	if err != nil {
@@ -39,7 +40,7 @@ func (u *up) awaitVerdict(ctx context.Context, deadline time.Time) error {
 		lines, replica := readLogEnd(ctx, u.api, id, plannedRelease(u.result.Plan, app))
 		printLogEnd(u.Std.Err, replica+" | ", u.project.HideSecrets(lines), shownLogLines)
 	}
-	state = project.WithoutUndoneVersion(ctx, u.api, name, state)
+	state = describe.WithoutUndoneVersion(ctx, u.api, name, state)
 	return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken; %s", state.Version, name,
 		output.RollbackAdvice(name, u.withUsefulUndo(state), u.describeOutage(ctx)))}
 }

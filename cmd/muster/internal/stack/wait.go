@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/app"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/host"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/cmd/muster/internal/project"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -49,7 +49,7 @@ func (p *progress) show(e client.Event) error {
 		}
 		p.hasFailed = true
 	default:
-		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), app.IsNews(o))
+		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), await.IsNews(o))
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (v *timelineView) awaitRollout(ctx context.Context) (err error) {
 	if !v.hasSucceeded(v.state) {
 		v.printFailure(ctx, v.state)
 	}
-	if err := v.judge(ctx, project.WithoutUndoneVersion(ctx, v.api, r.Project, v.state)); err != nil {
+	if err := v.judge(ctx, describe.WithoutUndoneVersion(ctx, v.api, r.Project, v.state)); err != nil {
 		return errors.Join(err, v.checkFills(ctx), v.printResult())
 	}
 	return nil
@@ -126,7 +126,7 @@ func (v *timelineView) findAddresses(ctx context.Context) {
 			continue
 		}
 		urls := v.awaitHosts(ctx, o)
-		if ports, described := app.Addresses(ctx, v.CLI, v.api, o); len(urls)+len(ports) > 0 {
+		if ports, described := describe.AppAddresses(ctx, v.CLI, v.api, o); len(urls)+len(ports) > 0 {
 			v.result.Addresses[o.Name], v.addresses[o.Name] = slices.Concat(urls, ports), slices.Concat(urls, described)
 		}
 	}
@@ -150,7 +150,7 @@ func (u *up) printStatus(w io.Writer, state *model.AppliedProject) {
 	case u.isBrief() && state.Status == model.ProjectRunning:
 		printLine(w, "version %d of %s is %s", state.Version, u.result.Project, state.Status)
 	case u.printsAll(), u.hasSucceeded(state) && !state.Verdict.Is(model.VersionBroken):
-		app.Listing(u.CLI).PrintTable(w, u.result.Apps...)
+		describe.AppListing(u.CLI).PrintTable(w, u.result.Apps...)
 	}
 }
 
@@ -167,7 +167,8 @@ func (u *up) hasSucceeded(state *model.AppliedProject) bool {
 	}
 	isPaused := func(o *client.App) bool { return o.Status == model.AppPaused }
 	isHeldUp := state.Status == model.ProjectFailed || slices.ContainsFunc(u.result.Apps, isPaused)
-	if isHeldUp && len(host.DeferredWarnings(u.result.Plan.Warnings)) > 0 { // its domains wait for other services too
+	if isHeldUp && len(consent.DeferredWarnings(u.result.Plan.Warnings)) > 0 {
+		// Its domains wait for other services too.
 		return false
 	}
 	isBroken := state.Status == model.ProjectDegraded && state.Verdict.Is(model.VersionBroken)
@@ -175,8 +176,8 @@ func (u *up) hasSucceeded(state *model.AppliedProject) bool {
 	return judgesApps && !slices.ContainsFunc(u.result.Apps, fails)
 }
 
-// hasFallenBack reports whether an app runs its former code after a failure. Its target can still be the newest release,
-// because the server adds one for a secret that was set meanwhile.
+// hasFallenBack reports whether an app runs its former code after a failure. Its target can still be the newest
+// release, because the server adds one for a secret that was set meanwhile.
 func hasFallenBack(o *client.App) bool {
 	return o.TargetRelease == o.LatestRelease && o.ReasonCode == model.BecauseReleaseFailed
 }

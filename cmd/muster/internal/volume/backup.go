@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -38,7 +38,7 @@ func volumeBackupCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().DurationVar(&every, "every", 0,
 		"set a schedule for a volume without an app, instead of one backup; 0s: remove the schedule")
-	DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
 }
 
@@ -87,7 +87,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				PrintWarnings(cli, begun.Warnings)
+				consent.PrintWarnings(cli, begun.Warnings)
 				job = begun.Job
 				return job, nil
 			}
@@ -109,7 +109,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
 	cli.Consent.DeclareRecovery(c.Flags())
 	predecessor.declare(c)
-	DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
 }
 
@@ -127,82 +127,6 @@ func volumeVerifyCommand(cli *kit.CLI) *cobra.Command {
 			return runJob(c.Context(), cli, detach, (*client.Client).VerifyVolumeBackup, args[0])
 		},
 	}
-	DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
-}
-
-func interval(every time.Duration) string {
-	if every == 0 {
-		return ""
-	}
-	return output.FormatDuration(every)
-}
-
-// PrintRecords prints one row for each volume, and below them what needs attention.
-func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
-	t := &output.Table{Whole: []int{0, 1, 2, 3, 4}}
-	t.AddRow("VOLUME", "APP", "EVERY", "BACKUPS", "NEWEST", "VERIFIED")
-	for _, o := range records {
-		newest, verified := "", ""
-		if len(o.Backups) > 0 {
-			newest = phrase.Ago(time.Now(), o.Backups[0].At) + " ago"
-			if o.Backups[0].Foreign {
-				newest += ", by another server"
-			}
-		}
-		if test := o.Verification; test != nil && test.Restorable {
-			verified = restorableText(test.DataAt, test.Took, test.Checked, "")
-		} else if test != nil {
-			verified = "no"
-		}
-		t.AddRow(o.Name, o.App, interval(o.Every), strconv.Itoa(len(o.Backups)), newest, verified)
-	}
-	t.Print(w)
-	for _, o := range records {
-		if o.Failure != "" {
-			_, _ = fmt.Fprintf(w, "%s: the last backup has failed: %s\n", o.Name, output.OneLine(o.Failure))
-		}
-		if o.Verification != nil && !o.Verification.Restorable {
-			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, output.OneLine(verificationText(o.Verification)))
-		}
-		if len(o.Backups) > 0 && o.Backups[0].Unpaused {
-			_, _ = fmt.Fprintf(w, "%s: the newest backup was made without a pause, so only a dump in it is reliable\n",
-				o.Name)
-		}
-		if len(o.Kept) > 0 {
-			_, _ = fmt.Fprintf(w, "%s: its previous data is kept as %s\n", o.Name, keptText(o))
-		}
-	}
-}
-
-func verificationText(v *model.Verification) string {
-	switch {
-	case v == nil:
-		return ""
-	case !v.Restorable:
-		return "the test restore at " + output.FormatTime(v.At) + " has failed: " + v.Reason
-	}
-	return restorableText(v.DataAt, v.Took, v.Checked, v.Reason)
-}
-
-func restorableText(dataAt *time.Time, took time.Duration, checked bool, whyNot string) string {
-	text := fmt.Sprintf("restorable, as of %s, in %s",
-		output.FormatOptionalTime(dataAt), output.FormatDuration(max(took.Round(time.Second), time.Second)))
-	if whyNot != "" {
-		text += " (files only: " + output.OneLine(whyNot) + ")"
-	} else if !checked {
-		text += " (files only)"
-	}
-	return text
-}
-
-func keptText(o *model.VolumeRecord) string {
-	texts := make([]string, len(o.Kept))
-	for k, kept := range o.Kept {
-		texts[k] = kept.Name + " on " + string(kept.Node)
-	}
-	if len(texts) == 0 {
-		return ""
-	}
-	return output.JoinWords(texts, "and")
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/describe"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -61,7 +63,7 @@ func (l *backupListing) readLines(ctx context.Context) {
 func (l *backupListing) scanVolume(ctx context.Context, name string) error {
 	j, err := l.api.ScanBackupLine(ctx, name, l.line)
 	if err == nil {
-		_, err = AwaitJob(ctx, l.cli, l.api, j)
+		_, err = await.VolumeJob(ctx, l.cli, l.api, j)
 	}
 	return err
 }
@@ -99,8 +101,8 @@ func (l *backupListing) listAll(ctx context.Context) (failure error) {
 			return err
 		}
 	}
-	return cmp.Or(failure, l.cli.PrintResult(WithTextDurations(records), func(w io.Writer) {
-		PrintRecords(w, records)
+	return cmp.Or(failure, l.cli.PrintResult(describe.WithTextDurations(records), func(w io.Writer) {
+		describe.PrintVolumeRecords(w, records)
 		l.printUnlisted(w, records, "")
 	}))
 }
@@ -128,9 +130,11 @@ func (l *backupListing) listVolume(ctx context.Context, name string) error {
 		l.cli.Notify("the destination has no backup of %s; if it is not mounted, mount it and scan again",
 			name)
 	}
-	return l.cli.PrintResult(WithTextDurations(o), func(w io.Writer) {
-		output.PrintFields(w, l.cli.Painter(), "volume", o.Name, "app", o.App, "every", interval(o.Every),
-			"last failure", o.Failure, "verified", verificationText(o.Verification), "kept copies", keptText(o))
+	return l.cli.PrintResult(describe.WithTextDurations(o), func(w io.Writer) {
+		output.PrintFields(w, l.cli.Painter(), "volume", o.Name, "app", o.App,
+			"every", describe.BackupInterval(o.Every),
+			"last failure", o.Failure, "verified", describe.VerificationText(o.Verification),
+			"kept copies", describe.KeptText(o))
 		_, _ = fmt.Fprintln(w)
 		l.printBackups(w, o.Backups)
 		l.printUnlisted(w, []*model.VolumeRecord{o}, name)

@@ -5,19 +5,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
-
-// bootPatience limits the wait for an instance or the apps after their volumes were restored.
-const bootPatience = 5 * time.Minute
 
 const instanceBackupLong = `Back up the root volume and the other volumes of a persistent instance, and wait for the
 result. To capture all volumes at the same moment, muster pauses the instance at the end
@@ -35,7 +32,7 @@ func InstanceBackupCommand(cli *kit.CLI) *cobra.Command {
 			return backUpInstance(c.Context(), cli, args[0], detach)
 		},
 	}
-	DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
 }
 
@@ -93,7 +90,7 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				PrintWarnings(cli, begun.Warnings)
+				consent.PrintWarnings(cli, begun.Warnings)
 				return begun.Job, nil
 			}
 			in.ID = model.InstanceID(args[0])
@@ -104,7 +101,7 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			i, err := AwaitResume(c.Context(), api, in.ID)
+			i, err := await.Resume(c.Context(), api, in.ID)
 			if err == nil {
 				cli.Notify("%s is %s", i.Name, i.Status)
 			}
@@ -113,34 +110,8 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().Var(flagvalue.NonEmpty(&in.Backup), "backup", "`ID` of a backup of its root volume; if unset, the newest")
 	predecessor.declare(c)
-	DeclareDetachFlag(c, &detach)
+	await.DeclareDetachFlag(c, &detach)
 	return c
-}
-
-// AwaitResume waits until a persistent instance runs on its restored volumes, unless it is to stay stopped. The
-// instance is nil if it could not be read.
-func AwaitResume(ctx context.Context, api *client.Client, id model.InstanceID) (*client.Instance, error) {
-	read := func() (*client.Instance, error) { return api.Instance(ctx, id) }
-	began := time.Now()
-	i, err := read()
-	for err == nil && isStarting(i) && time.Since(began) < bootPatience {
-		i, err = kit.PollAgain(ctx, i, read)
-	}
-	if err != nil {
-		return nil, err
-	}
-	hasFailed := i.Status == model.Failed && i.ReasonCode != model.BecauseMountsUnknown // that one was not started
-	if isStarting(i) || i.Resumes || hasFailed {
-		return i, &exit.WaitError{Text: fmt.Sprintf("%s has its restored data, but is %s: see muster why %s",
-			i.Name, i.Status, i.ID)}
-	}
-	return i, nil
-}
-
-// isStarting is false for an instance that should resume and cannot, which the server shows as desired to run.
-func isStarting(i *client.Instance) bool {
-	isSuspended := i.Resumes && i.Desired == model.WantStopped
-	return isSuspended || i.Status == model.Provisioning
 }
 
 // awaitUsersOf waits for the persistent instances whose volumes a job has replaced, and then for the replicas
@@ -151,7 +122,7 @@ func awaitUsersOf(ctx context.Context, api *client.Client, j *model.VolumeJob) e
 		return err
 	}
 	for _, i := range users {
-		if _, err := AwaitResume(ctx, api, i.ID); err != nil {
+		if _, err := await.Resume(ctx, api, i.ID); err != nil {
 			return err
 		}
 	}

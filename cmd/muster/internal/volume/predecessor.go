@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/access"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -30,7 +30,7 @@ func (p *predecessorConsent) send(ctx context.Context, cli *kit.CLI, order func(
 		return err
 	}
 	cli.Notify("warning: %s", output.OneLine(refusal.Message))
-	if err := access.RequireYes(ctx, cli, false, "Restore it?"); err != nil {
+	if err := consent.RequireYes(ctx, cli, false, "Restore it?"); err != nil {
 		return err
 	}
 	p.isGiven = true

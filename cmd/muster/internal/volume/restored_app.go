@@ -8,18 +8,20 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
 
-// awaitAppsOf waits until the apps that a restore has stopped serve again. It returns a *exit.WaitError if one does not.
+// awaitAppsOf waits until the apps that a restore has stopped serve again. It returns a *exit.WaitError if one does
+// not.
 func awaitAppsOf(ctx context.Context, api *client.Client, j *model.VolumeJob) error {
 	paths, err := findStoppedApps(ctx, api, j)
 	if err != nil {
 		return err
 	}
-	deadline := time.Now().Add(bootPatience)
+	deadline := time.Now().Add(await.BootPatience)
 	for _, path := range paths {
 		read := func() (*client.App, error) { return api.App(ctx, model.AppID(path)) }
 		a, err := read()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -195,33 +194,4 @@ func completeVolumes(
 		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Volume, error] {
 			return api.AllVolumes(ctx, nil)
 		}, func(v *client.Volume) cobra.Completion { return v.Name })
-}
-
-// FormatMounts formats mounts in the syntax of --volume, separated by commas.
-func FormatMounts(mounts []model.VolumeMount) string {
-	texts := make([]string, len(mounts))
-	for i, m := range mounts {
-		texts[i] = m.FlagValue()
-	}
-	return strings.Join(texts, ", ")
-}
-
-// FormatNodeVolumes lists the volumes of a node.
-func FormatNodeVolumes(volumes []client.VolumeState) string {
-	names := make([]string, len(volumes))
-	for i, v := range volumes {
-		names[i] = v.Name
-		if v.Removing {
-			names[i] += " (removing)"
-		}
-	}
-	return strings.Join(names, ", ")
-}
-
-// FormatDiskLimit formats a disk limit; empty if there is none.
-func FormatDiskLimit(mb int) string {
-	if mb == 0 {
-		return ""
-	}
-	return strconv.Itoa(mb) + " MiB"
 }

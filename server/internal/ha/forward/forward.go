@@ -107,8 +107,8 @@ func (f *Forwarder) Forward(contact context.Context, w http.ResponseWriter, r *h
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			maps.Copy(w.Header(), own)
 			if handled = connected.Load() && !errors.Is(err, errNotLeader); handled {
-				respond.Error(w, model.Errorf(model.Unavailable, "the leader %s was lost during the request; it may or "+
-					"may not have happened: try again, with the same requestId if it has one", leader.ID.Name()))
+				respond.Error(w, model.Errorf(model.Unavailable, "the leader %s was lost during the request; it may "+
+					"or may not have happened: try again, with the same requestId if it has one", leader.ID.Name()))
 			}
 		},
 	}

@@ -1,0 +1,2 @@
+// Package hidden reads keys and passwords from the terminal without showing them.
+package hidden

@@ -16,14 +16,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	imagecmd "github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/launchcheck"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -297,7 +298,7 @@ func (t *quickstart) prepare(ctx context.Context) {
 	if t.agentErr = t.checkMachine(ctx); t.agentErr != nil {
 		return
 	}
-	_, err := imagecmd.OpenStore(t.flags.agent.stateDir).BuildMinimal(ctx, "")
+	_, err := nodeimage.OpenStore(t.flags.agent.stateDir).BuildMinimal(ctx, "")
 	if err == nil || model.CodeOf(err) == model.AlreadyExists {
 		return
 	}
@@ -331,6 +332,6 @@ func (t *quickstart) checkMachine(ctx context.Context) error {
 }
 
 func (t *quickstart) hadAgent() bool {
-	_, err := agent.OpenCredentials(t.flags.agent.stateDir)
+	_, err := credentials.Open(t.flags.agent.stateDir)
 	return err == nil
 }

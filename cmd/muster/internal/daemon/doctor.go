@@ -17,15 +17,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/credentials"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/buildversion"
 	"github.com/muster-cloud/muster/cmd/muster/internal/doctor"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
-	"github.com/muster-cloud/muster/cmd/muster/internal/image"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
+	"github.com/muster-cloud/muster/cmd/muster/internal/nodeimage"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/server"
 )
@@ -84,7 +85,7 @@ func DoctorCommand(cli *kit.CLI) *cobra.Command {
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
 		f.StringVar(&d.id, "id", "", "`NAME` of this node; if unset, the name it joined with, else the hostname")
 		f.StringVar(&d.listen, "listen", agent.DefaultListen, "`ADDRESS` on which the agent will listen")
-		f.StringVar(&d.stateDir, "state-dir", image.DefaultStateDir, "`DIRECTORY` for instances and images")
+		f.StringVar(&d.stateDir, "state-dir", nodeimage.DefaultStateDir, "`DIRECTORY` for instances and images")
 		launcherFlags(f, &d.agentFlags)
 		f.Var(&flagvalue.Network{Prefix: &d.network}, "instance-network",
 			"`NETWORK` of the instances, as set on the server")
@@ -156,7 +157,7 @@ func preferDevCluster(cli *kit.CLI, d *doctorFlags) {
 		d.stateDir = agentDir
 		return
 	}
-	if _, err := agent.OpenCredentials(d.stateDir); !errors.Is(err, fs.ErrNotExist) || cli.ServerGiven {
+	if _, err := credentials.Open(d.stateDir); !errors.Is(err, fs.ErrNotExist) || cli.ServerGiven {
 		return
 	}
 	switch _, err := os.Stat(serverDir); {
@@ -174,7 +175,7 @@ func doctorClient(cli *kit.CLI, command *cobra.Command, d *doctorFlags) (*client
 	server, _ := cli.Std.LookupEnv(kit.VariableOf("server"))
 	named := cli.ServerGiven || server != ""
 	// it fails if the machine has not joined, or without root
-	if joined, err := agent.OpenCredentials(d.stateDir); err == nil {
+	if joined, err := credentials.Open(d.stateDir); err == nil {
 		d.credentials, d.id = joined, cmp.Or(d.id, string(joined.NodeID()))
 		if !command.Flags().Changed("listen") {
 			l := &locator{servers: cli.LocalServers, credentials: joined}

@@ -25,12 +25,13 @@ if [ -z "${INNER:-}" ]; then
 	e1b7151) rm instances_test.go projects_test.go updates_test.go ;;
 	f542515) rm updates_test.go ;;
 	esac
-	sed -i -E '\#test/tier"|tier\.Select#d' recorded_test.go # a recording runs all tests
+	sed -i -E '\#test/tier"|tier\.(Default|Require)\(#d' ./*_test.go # a recording runs all tests
 	# Without that clock, a release runs the jobs that are due by today: check the new answers for their results.
 	grep -rq RegistryNow "$old/server" || sed -i /RegistryNow/d server_test.go
 	rm -rf "testdata/$commit/said"
 	mkdir "testdata/$commit/said"
 	go test -vet=off -trimpath -count=1 -run="/$commit" -skip=TestDowngrade . -args -record # its manual lacks its own row
+	gzip -9n "testdata/$commit/said"/*.json
 	rm -rf "$set/said"
 	cp -r "testdata/$commit/said" "$set"
 	exit

@@ -21,7 +21,7 @@ TOOLCHAIN := $(if $(filter-out help clean install,$(MAKECMDGOALS)),$(shell PATH=
 ifneq ($(TOOLCHAIN),)
 export GOTOOLCHAIN := $(TOOLCHAIN)
 endif
-# The set of tests: quick, ci or all. See internal/test/tier/rules.go.
+# The set of tests: quick, ci or all. See internal/test/tier/doc.go.
 TIER := quick
 # Tests without a network run the programs of these releases, and cannot download the modules to build them.
 OFFLINE_RELEASES := 3d51939 $(file <internal/test/compat/baseline/COMMIT)

@@ -33,9 +33,13 @@ func TestLanes_ReuseOnlyWhatCannotHaveChanged(t *testing.T) {
 	}
 	t.Setenv("GOGC", "200")
 	t.Setenv("RAPID_SEED", t.TempDir()) // no earlier run of this test had it
-	tests, external, err := findTests()
+	declared, external, err := findTests()
 	if err != nil {
 		t.Fatal(err)
+	}
+	var tests []tier.Test
+	for _, one := range declared {
+		tests = append(tests, one.Test)
 	}
 	wantCached := func(when string, m tier.Machine, want map[string]bool) {
 		t.Helper()

@@ -1,11 +1,12 @@
 // Command runner runs one tier of the tests from the top of the repository: runner quick|ci|all [FLAG OF GO TEST...].
 //
-// It prints progress, the output of failed tests and a summary. All events go to bin/test/events.json. Package tier
-// says which tests run, and each of them must pass: a test that skips itself counts as failed. As root, it drops its
-// privileges for the tests that claim to need none. Where it can create namespaces, tests have no network but loopback,
-// unless they download.
+// It prints progress, the output of failed tests and a summary. All events go to bin/test/events.json. Each test of
+// the tier must pass: a test that skips itself counts as failed. As root, it drops its privileges for the tests that
+// claim to need none. Where it can create namespaces, tests have no network but loopback, unless they download.
 //
 // Packages that start no other program reuse their results from Go's test cache, unless a flag is -count=1.
+//
+// runner list prints each test with its tier and its needs, and runs nothing.
 package main
 
 import (
@@ -22,18 +23,37 @@ import (
 )
 
 func main() {
-	chosen := -1
-	if len(os.Args) > 1 {
-		chosen = slices.Index([]string{"quick", "ci", "all"}, os.Args[1])
-	}
-	if chosen < 0 {
-		fmt.Fprintln(os.Stderr, "usage: runner quick|ci|all [FLAG OF GO TEST...]")
-		os.Exit(2)
-	}
-	if err := runTier(tier.Tier(chosen), os.Args[2:]); err != nil {
+	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "test:", err)
 		os.Exit(1)
 	}
+}
+
+func run(args []string) error {
+	if slices.Equal(args, []string{"list"}) {
+		return listTests()
+	}
+	for _, chosen := range []tier.Tier{tier.Quick, tier.CI, tier.All} {
+		if len(args) > 0 && args[0] == chosen.String() {
+			return runTier(chosen, args[1:])
+		}
+	}
+	return errors.New("usage: runner quick|ci|all [FLAG OF GO TEST...], or runner list")
+}
+
+func listTests() error {
+	tests, _, err := findTests()
+	if err != nil {
+		return err
+	}
+	for _, t := range tests {
+		fmt.Printf("%s\t%s\t%s", t.Tier, t.Package, t.Name)
+		for _, need := range t.Needs {
+			fmt.Printf("\t%s", need)
+		}
+		fmt.Println()
+	}
+	return nil
 }
 
 func runTier(chosen tier.Tier, flags []string) error {

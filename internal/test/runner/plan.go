@@ -15,7 +15,7 @@ import (
 const module = "github.com/muster-cloud/muster"
 
 // findTests returns the tests of the module in the working directory, and the packages whose tests start programs.
-func findTests() (tests []tier.Test, external map[string]bool, err error) {
+func findTests() (tests []tier.Declaration, external map[string]bool, err error) {
 	const format = `{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}};` +
 		`{{join .TestImports " "}} {{join .XTestImports " "}}`
 	list := exec.Command("go", "list", "-buildvcs=false", "-f", format, "./...")
@@ -30,7 +30,7 @@ func findTests() (tests []tier.Test, external map[string]bool, err error) {
 		words := strings.Fields(files)
 		pkg := folderOf(words[0])
 		external[pkg] = slices.ContainsFunc(strings.Fields(imports), startsPrograms)
-		found, err := tier.ReadTests(".", pkg, words[1:])
+		found, err := tier.ReadTests(pkg, words[1:])
 		if err != nil {
 			return nil, nil, err
 		}
@@ -53,27 +53,25 @@ type plan struct {
 
 // newPlan leaves out the tests of higher tiers, and those whose needs the machine lacks. Above the quick tier, such a
 // lack is an error.
-func newPlan(tests []tier.Test, chosen tier.Tier, lacks func(need string) bool) (plan, error) {
+func newPlan(tests []tier.Declaration, chosen tier.Tier, lacks func(tier.Need) bool) (plan, error) {
 	p := plan{
-		all:        tests,
 		privileged: map[tier.Test]bool{},
 		downloads:  map[tier.Test]bool{},
 		leftOut:    map[string]int{},
 	}
 	unmet := map[string]bool{}
-	table := tier.Rules()
 	for _, t := range tests {
-		rule := table.Find(t)
-		why := rule.Obstacle(chosen, lacks)
+		p.all = append(p.all, t.Test)
+		why := t.Obstacle(chosen, lacks)
 		if why == "" {
-			p.run = append(p.run, t)
-			p.privileged[t] = rule.NeedsPrivilege()
-			p.downloads[t] = rule.Downloads()
+			p.run = append(p.run, t.Test)
+			p.privileged[t.Test] = t.NeedsPrivilege()
+			p.downloads[t.Test] = t.Downloads()
 			continue
 		}
 		p.leftOut[why]++
-		if rule.Tier <= chosen {
-			unmet[rule.What+": "+why] = true
+		if t.Tier <= chosen {
+			unmet[t.Package+": "+why] = true
 		}
 	}
 	if chosen > tier.Quick && len(unmet) > 0 {
@@ -104,6 +102,6 @@ func (p plan) arguments(cacheKey string, includes func(tier.Test) bool) []string
 	// The slow packages server and registry come last in the alphabet, and should start first.
 	order := slices.Sorted(maps.Keys(packages))
 	slices.Reverse(order)
-	// With -run, tier.Select skips nothing.
+	// With -run, package tier skips nothing.
 	return append([]string{"-run=.", "-skip=^(" + strings.Join(skip, "|") + ")$"}, order...)
 }

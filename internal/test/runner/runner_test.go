@@ -17,8 +17,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkTable(t, tests)
-	nothing := func(string) bool { return false }
+	nothing := func(tier.Need) bool { return false }
 	if p, err := newPlan(tests, tier.All, nothing); err != nil || len(p.run) != len(tests) {
 		t.Errorf("no tier runs %v", p.leftOut)
 	}
@@ -35,9 +34,9 @@ func TestPlan(t *testing.T) {
 			t.Errorf("%s: it leaves out %v: %v", name, p.leftOut, err)
 		}
 	}
-	for _, missing := range []string{"root", "restic", "traefik"} {
-		_, err := newPlan(tests, tier.CI, func(need string) bool { return strings.HasPrefix(need, missing) })
-		if err == nil || !strings.Contains(err.Error(), "in need of "+missing) {
+	for _, missing := range []tier.Need{tier.Root, "restic", "traefik"} {
+		_, err := newPlan(tests, tier.CI, func(need tier.Need) bool { return need == missing })
+		if err == nil || !strings.Contains(err.Error(), "in need of "+string(missing)) {
 			t.Errorf("CI without %s: %v", missing, err)
 		}
 	}
@@ -48,34 +47,36 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// checkTable wants each rule to be used, and to be followed by a plain go test.
-func checkTable(t *testing.T, tests []tier.Test) {
-	table, used, selective := tier.Rules(), map[*tier.Rule]bool{}, map[string]bool{}
+// isolate selects each test with -run, so without tier.Default a plain go test would run the tests of every tier.
+func TestPlan_IsolatedPackagesStateADefault(t *testing.T) {
+	t.Chdir("../../..")
+	tests, _, err := findTests()
+	if err != nil {
+		t.Fatal(err)
+	}
+	selective := map[string]bool{}
 	for _, one := range tests {
-		rule := table.Find(one)
-		used[rule] = true
-		if rule.Tier > tier.Quick || len(rule.Needs) > 0 {
+		if one.Tier > tier.Quick || len(one.Needs) > 0 {
 			selective[one.Package] = true
 		}
 	}
-	for _, rule := range table {
-		if rule.Tier == tier.Quick && rule.Downloads() {
-			t.Errorf("the rule %q downloads in the quick tier", rule.What)
-		}
-		if !used[rule] {
-			t.Errorf("the rule %q applies to no test", rule.What)
-		}
-	}
-	selects := func(file string) bool {
-		source, _ := os.ReadFile(file)
-		usesFixture := strings.Contains(string(source), "fixture.Main(m)") // which calls it
-		return usesFixture || strings.Contains(string(source), "\ttier.Select()\n")
-	}
 	for pkg := range selective {
-		if files, _ := filepath.Glob(pkg + "/*_test.go"); !slices.ContainsFunc(files, selects) {
-			t.Errorf("%s needs a TestMain that calls tier.Select", pkg)
+		if testFilesContain(t, pkg, "isolate.Run(m, ") && !testFilesContain(t, pkg, "\ttier.Default(") {
+			t.Errorf("the TestMain of %s must call tier.Default before isolate.Run", pkg)
 		}
 	}
+}
+
+func testFilesContain(t *testing.T, pkg, text string) bool {
+	t.Helper()
+	files, _ := filepath.Glob(pkg + "/*_test.go") // it fails only for a bad pattern
+	return slices.ContainsFunc(files, func(file string) bool {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(string(source), text)
+	})
 }
 
 func TestReport(t *testing.T) {

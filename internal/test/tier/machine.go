@@ -12,14 +12,19 @@ import (
 	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
-// The needs of tests that are not programs, as the summary names them.
+// Need is the name of a program, or one of the constants below. internal/build/setup.sh installs the programs of each
+// tier.
+type Need string
+
+// The values are those that a skipped test prints.
 const (
-	root          = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN, writable cgroups and iproute2"
-	containerRoot = "root with CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_SYS_CHROOT"
-	namespaces    = "iproute2, and the right to create namespaces"
-	sharedMemory  = "256 MiB of room in /dev/shm"
-	internet      = "the internet"
-	ipv6          = "IPv6 on loopback"
+	Root          Need = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN, writable cgroups and iproute2"
+	ContainerRoot Need = "root with CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_SYS_CHROOT"
+	Namespaces    Need = "iproute2, and the right to create namespaces"
+	SharedMemory  Need = "256 MiB of room in /dev/shm"
+	Internet      Need = "the internet"
+	IPv6          Need = "IPv6 on loopback"
+	Browser       Need = "chromium-headless-shell"
 )
 
 // Machine is the place where the tests run.
@@ -33,39 +38,43 @@ type Machine struct {
 // PrepareMachine inspects this machine, and sets the variables by which tests find its programs and namespaces.
 func PrepareMachine() (Machine, error) {
 	err := os.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin") // Debian has nginx, HAProxy and nats-server there
+	m := inspectMachine()
+	return m, errors.Join(err, os.Setenv(isolate.Variable, string(m.Isolation)))
+}
+
+func inspectMachine() Machine {
 	var sets [2]unix.CapUserData
 	_ = unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) // an error leaves none
 	canWrite := func(hierarchy string) bool { return unix.Access(hierarchy+"/cgroup.procs", unix.W_OK) == nil }
-	m := Machine{
+	return Machine{
 		User:         os.Geteuid(),
 		Capabilities: sets[0].Effective,
 		Isolation:    isolate.BestLevel(),
 		HasCgroups:   canWrite("/sys/fs/cgroup") || canWrite("/sys/fs/cgroup/memory"),
 	}
-	return m, errors.Join(err, os.Setenv(isolate.Variable, string(m.Isolation)))
 }
 
 // Lacks reports whether a need is unmet. A program may be in PATH or where internal/build/conda.sh installs it.
-func (m Machine) Lacks(need string) bool {
+func (m Machine) Lacks(need Need) bool {
 	switch need {
-	case root:
+	case Root:
 		return m.User != 0 || m.Isolation != isolate.Privileged || !m.HasCgroups
-	case containerRoot:
+	case ContainerRoot:
 		const wanted = 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER | 1<<unix.CAP_SYS_CHROOT
 		return m.Capabilities&wanted != wanted
-	case sharedMemory:
+	case SharedMemory:
 		var fs unix.Statfs_t
 		return unix.Statfs("/dev/shm", &fs) != nil || fs.Bavail*uint64(fs.Bsize) < 256<<20
-	case ipv6:
+	case IPv6:
 		return !hasIPv6()
-	case internet:
+	case Internet:
 		return false // only the download can tell
-	case namespaces:
+	case Namespaces:
 		return m.Isolation == isolate.None
 	}
 	cache, _ := os.UserCacheDir()
-	installed, _ := filepath.Glob(filepath.Join(cache, "muster-build", "*", "bin", need))
-	_, err := exec.LookPath(need)
+	installed, _ := filepath.Glob(filepath.Join(cache, "muster-build", "*", "bin", string(need)))
+	_, err := exec.LookPath(string(need))
 	return err != nil && len(installed) == 0
 }
 

@@ -1,0 +1,16 @@
+package defaults_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
+)
+
+func TestMain(m *testing.M) {
+	tier.Default(tier.CI)
+	m.Run()
+}
+
+func TestSilent(*testing.T) {}
+
+func TestQuick(t *testing.T) { tier.Require(t, tier.Quick) }

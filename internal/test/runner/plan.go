@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -99,9 +100,18 @@ func (p plan) arguments(cacheKey string, includes func(tier.Test) bool) []string
 			skip = append(skip, t.Name)
 		}
 	}
-	// The slow packages server and registry come last in the alphabet, and should start first.
-	order := slices.Sorted(maps.Keys(packages))
-	slices.Reverse(order)
 	// With -run, package tier skips nothing.
-	return append([]string{"-run=.", "-skip=^(" + strings.Join(skip, "|") + ")$"}, order...)
+	return append([]string{"-run=.", "-skip=^(" + strings.Join(skip, "|") + ")$"}, p.largestFirst(packages)...)
+}
+
+// largestFirst sorts packages by the number of their tests. go test starts them in this order, so the small ones keep
+// the processors busy while the last large ones end.
+func (p plan) largestFirst(packages map[string]bool) []string {
+	size := map[string]int{}
+	for _, t := range p.all {
+		size["./"+t.Package]++
+	}
+	return slices.SortedFunc(maps.Keys(packages), func(a, b string) int {
+		return cmp.Or(cmp.Compare(size[b], size[a]), cmp.Compare(a, b))
+	})
 }

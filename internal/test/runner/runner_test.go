@@ -79,6 +79,19 @@ func testFilesContain(t *testing.T, pkg, text string) bool {
 	})
 }
 
+func TestPlan_StartsTheLargestPackageFirst(t *testing.T) {
+	tests := []tier.Test{
+		{Package: "a", Name: "TestOne"},
+		{Package: "b", Name: "TestOne"},
+		{Package: "b", Name: "TestTwo"},
+		{Package: "c", Name: "TestOne"},
+	}
+	got := plan{all: tests, run: tests}.arguments("key", func(tier.Test) bool { return true })
+	if want := []string{"-run=.", "-skip=^(key)$", "./b", "./a", "./c"}; !slices.Equal(got, want) {
+		t.Errorf("the arguments are %q, want %q", got, want)
+	}
+}
+
 func TestReport(t *testing.T) {
 	for name, c := range map[string]struct {
 		last   event

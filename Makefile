@@ -27,20 +27,12 @@ TIER := quick
 OFFLINE_RELEASES := 3d51939 $(file <internal/test/compat/baseline/COMMIT)
 # Without paths in the build, all clones and copies of the tree share one build cache.
 BUILD_FLAGS := -trimpath
+# Every target builds with full optimisation, because `make install` installs whichever bin/muster it finds.
 # Debug information costs build time, and only a debugger needs it: stack traces and profiles work without.
 ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-# Inlining makes these large packages slow to compile, and gains little when they run. Releases have it everywhere.
-NOT_INLINED := $(addprefix github.com/muster-cloud/muster/,graph/generated client/operations cmd/muster/... \
-	server/platform/data/... server/platform/updates/... server/registry/test/... internal/test/simulation internal/test/e2e)
-NOT_INLINED += github.com/goccy/go-yaml/... github.com/minio/minio-go/... github.com/nicholas-fedor/shoutrrr/... \
-	github.com/pressly/goose/... github.com/tinylib/msgp/... github.com/wneessen/go-mail/... go.opentelemetry.io/...
-# These spend their time in system calls.
-NOT_INLINED += github.com/godbus/dbus/... github.com/google/nftables/... github.com/prometheus/procfs/... \
-	github.com/vishvananda/netlink/...
-BUILD_FLAGS += $(foreach package,$(NOT_INLINED),'-gcflags=$(package)=-dwarf=false -l')
-# SQLite compiles much faster than with -O2, and the benchmarks of the store lose 2 %.
-export CGO_CFLAGS ?= -O1
+# Go's default is -O2 -g.
+export CGO_CFLAGS ?= -O2
 endif
 export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(shell PATH="$(PATH)" GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS))
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -33,5 +34,23 @@ func TestMakefile_OnMacOS(t *testing.T) {
 		if !saysIt || (err == nil) != (target == "client") {
 			t.Errorf("make %s: %v, want one line with %q:\n%s", target, err, want, out)
 		}
+	}
+}
+
+// weakerOptimisation matches the flags of Go's compiler and of gcc that make a slower program.
+var weakerOptimisation = regexp.MustCompile(`[= ]-(l|N|O[01gs])\b`)
+
+// `make install` installs the binary that any target has built, so no target may trade its speed for a quick build.
+func TestMakefile_BuildsWithFullOptimisation(t *testing.T) {
+	tier.Require(t, tier.Quick, "make")
+	cmd := exec.Command("make", "--silent", "env")
+	cmd.Dir = "../.."
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GOENV=off", "GOTOOLCHAIN=local"}
+	settings, err := cmd.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if weakerOptimisation.Match(settings) || !strings.Contains(string(settings), "CGO_CFLAGS=-O2") {
+		t.Errorf("make builds with %s", settings)
 	}
 }

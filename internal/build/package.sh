@@ -28,7 +28,6 @@ build() { # arch, file
 	fi
 	[ -e "$work/overlay.json" ] || internal/build/pid1.sh --overlay "$work"
 	# A second build for the architecture waits, and then finds everything in Go's cache.
-	# -gcflags replaces those of the Makefile, which trade inlining for a quick build.
 	flock "$cache/$1.lock" env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} \
 		go build -trimpath -gcflags=all=-dwarf=false -overlay="$work/overlay.json" \
 		-ldflags="-s -w -X $(go list -m)/cmd/muster/internal/buildversion.packageVersion=${VERSION#v}" -o "$2" ./cmd/muster

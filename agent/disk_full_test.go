@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -43,6 +44,7 @@ func (endless) DiskUsage(ctx context.Context, _ string) (int64, error) {
 }
 
 func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	play(t, func(t *testing.T, w *world) {
 		smalldisk.Mount(t, w.dir, 100)
 		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {
@@ -61,6 +63,7 @@ func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
 }
 
 func TestDiskReserve_TheLargestAppIsNamedAndBootsLast(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	play(t, func(t *testing.T, w *world) {
 		smalldisk.Mount(t, w.dir, 500)
 		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {

@@ -20,14 +20,12 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 const secret = "do-not-log-this"
 
 func TestMain(m *testing.M) {
-	tier.Select()
 	goleak.VerifyTestMain(m)
 }
 

@@ -17,12 +17,14 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // Generated clients send null for what a program leaves unset. At each optional argument and input field of the schema,
 // the resolver must then get the same arguments as if the value were absent, including its default.
 func TestNull_MeansTheSameAsAbsent(t *testing.T) {
+	tier.Require(t, tier.CI)
 	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
 	optionals := optionalValuesOf(generated.ParseSchema())
 	if len(optionals) < 500 {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -249,6 +250,7 @@ func TestUpdateService_ADefaultTimeoutFollowsAShorterInterval(t *testing.T) {
 }
 
 func TestDeployApp_LeavesAnAppStoppedForDomainsAndBackups(t *testing.T) {
+	tier.Require(t, tier.CI)
 	for change, wantStatus := range map[string]string{
 		`removeHosts: ["shop.internal"]`:              "STOPPED",
 		`hosts: [{host: "b.internal"}]`:               "STOPPED",

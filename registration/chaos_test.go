@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
@@ -20,6 +21,7 @@ import (
 // and the server crashes. Once all that has ended, the stream has the desired entries and keeps them. A Mirror, which
 // follows the stream, reports as many entries as the stream has.
 func TestFeed_ConvergesAfterChaos(t *testing.T) {
+	tier.Require(t, tier.CI)
 	for seed := range load.Size[uint64](4, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {

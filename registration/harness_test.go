@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	signal.Ignore(syscall.SIGXFSZ) // a write beyond limitFileSize then returns an error
 	// Tests in virtual time cannot run beside others in one process: see inVirtualTime.
 	longest := []string{"TestCluster_GoesOnWithoutItsLeader", "TestFeed_ConvergesAfterChaos"}
-	tier.Select()
+	tier.Default(tier.Quick)
 	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
 }
 

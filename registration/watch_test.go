@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -201,6 +202,7 @@ func TestMirror_FollowsAtMostMaxEntries(t *testing.T) {
 // of the stream has reported the right entries to its follower. It does not pile up consumers, through which it reads,
 // on the server.
 func TestMirror_SurvivesRestarts(t *testing.T) {
+	tier.Require(t, tier.CI)
 	inVirtualTime(t, func(t *testing.T) {
 		const crashes, services = 100, 7
 		server := startServer(t, registration.EmbeddedOptions{})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -24,6 +25,7 @@ func filesOfRoot(dir string) (names []string) {
 }
 
 func TestDataOwner_GetsTheFilesOfRoot(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot)
 	t.Parallel()
 	const user = 61898
 	dir, outside, destination := t.TempDir(), t.TempDir(), t.TempDir()

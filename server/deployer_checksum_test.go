@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // The checksum of a file gives access to its content in any project, so a project's key must not learn those of others.
 func TestDeployer_ReadsNoChecksumOfAnotherProject(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	w := newProjectCluster(t)
 	start := w.must(admin, `{ changes(first: 1) { pageInfo { startCursor } } }`, "changes", "pageInfo", "startCursor")

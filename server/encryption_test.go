@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store/restore"
@@ -48,6 +49,7 @@ func (c *several) setsSecret(value string, changed bool) {
 }
 
 func TestEncryption_OnSeveralServers(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "v3"), t.Context()
 	deploy := func(value string) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/image/archive"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store/restore"
@@ -86,6 +87,7 @@ func flipBit(path string) error {
 }
 
 func TestSeveral_RepairEachOthersFiles(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, (*server.Options).CheckFilesOften, "s2", "s3")
 	files := c.storeFiles(tree(t, "a", 1000))
@@ -142,6 +144,7 @@ func TestFiles_ASingleServerNamesWhatIsLost(t *testing.T) {
 }
 
 func TestSeveral_FindATargetThatTheyDoNotShare(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	volumes := t.TempDir()
 	c := newSeveral(t, func(o *server.Options) {
@@ -165,6 +168,7 @@ func TestSeveral_FindATargetThatTheyDoNotShare(t *testing.T) {
 }
 
 func TestSeveral_ADamagedDatabaseIsNoReasonForASecondCluster(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2")
 	c.stop("s2")

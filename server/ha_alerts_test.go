@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/inbox"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestSeveral_TheNextLeaderDeliversAWaitingAlert(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	box := inbox.HTTP(t)
 	box.Refuse(func(inbox.Item) int { return http.StatusBadGateway })

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/internal/quorum"
@@ -35,6 +36,7 @@ func hangDiskTests(t *testing.T, dataDir string) (repair func()) {
 
 // A leader whose disk hangs gives up only if the others can elect a new one. Until then it stays, and names the disks.
 func TestSeveral_ALeaderWhoseDiskHangsStaysUntilAMajorityCanStore(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	leader := c.settle()
@@ -77,6 +79,7 @@ func TestSeveral_ALeaderWhoseDiskHangsStaysUntilAMajorityCanStore(t *testing.T) 
 
 // Only a leader tests its disk regularly. A follower tests its own when its log lags, and the leader then names it.
 func TestSeveral_NameAFollowerWhoseDiskHangs(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	follower := c.follower()
@@ -100,6 +103,7 @@ func TestSeveral_NameAFollowerWhoseDiskHangs(t *testing.T) {
 
 // If the disks of all servers are full, the leader refuses changes but keeps answering. No server is ready then.
 func TestDiskReserve_ALeaderWithoutSuccessorKeepsAnsweringOnAFullDisk(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	disk := t.TempDir()
 	smalldisk.Mount(t, disk, 200)
 	c := newSeveral(t, func(o *server.Options) { o.DataDir = filepath.Join(disk, o.Several.Name) }, "s2", "s3")

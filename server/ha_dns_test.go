@@ -7,6 +7,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -33,6 +34,7 @@ func (c *several) awaitDNS(member, name, want string) {
 }
 
 func TestSeveral_FollowersAnswerDNS(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, listenForDNS(t), "s2", "v3")
 	c.write("web", 1)
@@ -60,6 +62,7 @@ func TestSeveral_FollowersAnswerDNS(t *testing.T) {
 }
 
 func TestSeveral_LeaderAnswersDNSWithoutItsOwnPort(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil)
 	c.write("web", 1)

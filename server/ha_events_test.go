@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/ssetest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -63,6 +64,7 @@ func (a abortedRequests) Write(line []byte) (int, error) {
 }
 
 func TestSeveral_EventStreamsResume(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) {
 		o.Several.ElectionTimeout = 3 * time.Second // a busy machine must not cause an election

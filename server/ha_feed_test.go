@@ -14,12 +14,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
 )
 
 // One server becomes three, loses one, and gets a new one. Another program publishes and reads all the while.
 func TestSeveralFeeds_FollowTheServers(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t)), context.Background()
 	other := c.stranger("s1")
@@ -90,6 +92,7 @@ func TestSeveralFeeds_FollowTheServers(t *testing.T) {
 
 // The leader of two has the only replica.
 func TestSeveralFeeds_LeaveARemovedLeader(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -105,6 +108,7 @@ func TestSeveralFeeds_LeaveARemovedLeader(t *testing.T) {
 
 // A consumer with one replica may be on the server that is removed.
 func TestSeveralFeeds_LeaveAServerBeforeItIsRemoved(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t), "s2", "s3"), context.Background()
 	other, follower := c.stranger("s1"), c.follower()
@@ -124,6 +128,7 @@ func TestSeveralFeeds_LeaveAServerBeforeItIsRemoved(t *testing.T) {
 
 // The registry could do without two of four servers, one after the other. The feed has to move in between.
 func TestSeveralFeeds_KeepTheirMajority(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2", "s3", "s4")
 	other := c.stranger("s1")
@@ -136,6 +141,7 @@ func TestSeveralFeeds_KeepTheirMajority(t *testing.T) {
 }
 
 func TestSeveralFeeds_AreFilledAgainAfterARecovery(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -163,6 +169,7 @@ func TestSeveralFeeds_AreFilledAgainAfterARecovery(t *testing.T) {
 
 // A move that fails leaves the feed where it is. If that server is then lost, the database still has the entries.
 func TestSeveralFeeds_AreFilledAgainIfTheirOnlyServerIsLost(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -184,6 +191,7 @@ func TestSeveralFeeds_AreFilledAgainIfTheirOnlyServerIsLost(t *testing.T) {
 }
 
 func TestSeveralFeeds_Refusals(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t))
 	o := c.options("s2")
@@ -221,6 +229,7 @@ var feedEntries = flag.Int("feed.entries", 300, "number of entries with which th
 
 // TestSeveralFeeds_MoveAFullStream logs for how long the feed takes no entry.
 func TestSeveralFeeds_MoveAFullStream(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s1")
@@ -245,6 +254,7 @@ func TestSeveralFeeds_MoveAFullStream(t *testing.T) {
 // NATS can assign the consumer of a reader that reconnects to the server that has just stopped. The reader then repeats
 // its request with the same name.
 func TestSeveralFeeds_FreeAConsumerOnAStoppedServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t), "s2", "s3"), context.Background()
 	gone := c.follower()

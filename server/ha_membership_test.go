@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/internal/quorum"
@@ -21,6 +22,7 @@ import (
 
 // One server becomes three under a watch. All that was acknowledged is there after the loss of the leader.
 func TestSeveral_AnotherTakesOver(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	// A busy machine must not cause an election.
 	c, ctx := newSeveral(t, func(o *server.Options) { o.Several.ElectionTimeout = 3 * time.Second }), t.Context()
@@ -91,6 +93,7 @@ func TestSeveral_AnotherTakesOver(t *testing.T) {
 }
 
 func TestSeveral_TwoAndAVote(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "v3")
 	for round := range 2 {
@@ -116,6 +119,7 @@ func TestSeveral_TwoAndAVote(t *testing.T) {
 }
 
 func TestSeveral_AServerThatMissedTheLogCopiesTheDatabase(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.KeepEntries(10) }, "s2", "s3")
 	image, err := c.api.ImportImage(t.Context(), "old", "here", bytes.NewReader(tree(t, "a", 1000)))
@@ -141,6 +145,7 @@ func TestSeveral_AServerThatMissedTheLogCopiesTheDatabase(t *testing.T) {
 }
 
 func TestSeveral_ANewAdminKeyAtAFollower(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2")
 	c.stop("s2")
@@ -152,6 +157,7 @@ func TestSeveral_ANewAdminKeyAtAFollower(t *testing.T) {
 }
 
 func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	for range 4 {
@@ -164,6 +170,7 @@ func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
 }
 
 func TestSeveral_ClientsLearnThatTheMajorityIsLost(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	api, err := client.New(client.Options{

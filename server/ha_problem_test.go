@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/inbox"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -42,6 +43,7 @@ func (c *several) readers() (said map[string]string, problems []model.Problem) {
 }
 
 func TestSeveral_AProblemOutlastsItsLeader(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	const (
 		code  = "APP_UNHEALTHY"

@@ -16,11 +16,13 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
 func TestSeveral_FormerServersRefuseWhoKnowsOfTheRecovery(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2"), t.Context()
 	c.stop("s1")
@@ -74,6 +76,7 @@ type pause chan struct{}
 func (p pause) Read([]byte) (int, error) { <-p; return 0, io.EOF }
 
 func TestSeveral_TransfersContinueOverATakeOver(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "s3"), t.Context()
 	leader, archive, halfway := c.settle(), tree(t, "a", 200_000), make(pause)
@@ -113,6 +116,7 @@ func (r *rereads) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func TestSeveral_AFullLeaderIsNoReasonToSendAgain(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.ImageReserve = 1 << 60 }, "s2")
 	body := &rereads{Reader: bytes.NewReader(tree(t, "a", 1000))}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store/restore"
@@ -122,6 +123,7 @@ func TestMountedFiles_BelongToReleases(t *testing.T) {
 }
 
 func TestMountedFiles_HaveTheSameIDOnEveryServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c := newSeveral(t, func(*server.Options) {}, "s2", "s3")
 	_, err := c.api.ImportImage(t.Context(), "tree", "here", bytes.NewReader(tree(t, "a", 10)))

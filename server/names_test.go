@@ -12,6 +12,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -131,6 +132,7 @@ func (w *accessCluster) answer(caller, operation string) string {
 func mentions(text, id string) bool { return regexp.MustCompile(`\b` + id + `\b`).MatchString(text) }
 
 func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	schema, calls, w := parsedSchema(t), namedCalls(), newAccessCluster(t)
 	for _, definition := range schema.Types {

@@ -19,6 +19,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // oddSeed determines the requests with odd input.
@@ -27,6 +28,7 @@ const oddSeed = 7
 // Whatever a caller sends is the caller's mistake, if it is one: never INTERNAL, and no
 // error in the log.
 func TestOddInput_IsNoFaultOfTheServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	log := &errorLog{}
 	w := newClusterThatLogs(t, log)
 	text, err := os.ReadFile("../schema.graphqls")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -34,6 +35,7 @@ func TestServer_AsksItsOwnPort(t *testing.T) {
 }
 
 func TestServer_AsksItsOwnPortByIPv6(t *testing.T) {
+	tier.Require(t, tier.Quick, tier.IPv6)
 	t.Parallel()
 	checkOwnPort(t, map[string]string{"[::1]:0": "::1", "[::]:0": "::1"})
 }

@@ -20,7 +20,6 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/testport"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/tmpfs"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -28,7 +27,6 @@ import (
 
 func TestMain(m *testing.M) {
 	tmpfs.Use()
-	tier.Select()
 	goleak.VerifyTestMain(m)
 }
 

@@ -9,11 +9,13 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
 func TestSeveral_KeepCheckingAnExternalService(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()

@@ -10,12 +10,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	w := newAccessCluster(t)
 	w.must(node, strings.Replace(registration("a1", w.ids["own uid"]), "images:", `features: "uploads", images:`, 1))
@@ -99,6 +101,7 @@ func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
 }
 
 func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -58,6 +59,7 @@ func TestVolumeTarget_IsTestedAndStored(t *testing.T) {
 }
 
 func TestSeveral_ShareTheStoredVolumeTarget(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	c, dir := newSeveral(t, (*server.Options).CheckFilesOften, "s2", "v3"), t.TempDir()
 	leader := c.settle()

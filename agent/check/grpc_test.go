@@ -10,11 +10,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // Against the health server of grpc-go, a check passes only for a service that is SERVING.
 func TestGRPC_RealServer(t *testing.T) {
+	tier.Require(t, tier.All, tier.Internet)
 	// That server has a service "is.STATUS" for each status of the health protocol.
 	probe := probeFor(startGRPCHealthServer(t))
 	for _, test := range []struct {

@@ -21,6 +21,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/internal/image/archive"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -311,6 +312,7 @@ func evil(t *testing.T) []byte {
 }
 
 func TestPuller_AFullDiskLeavesNothing(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=4m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

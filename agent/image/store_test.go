@@ -12,10 +12,12 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestStore_BuildMinimal(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot, "busybox")
 	defer syscall.Umask(syscall.Umask(0o077))
 	dir := filepath.Join(t.TempDir(), "images")
 	store := image.Open(dir)
@@ -50,6 +52,7 @@ func TestStore_BuildMinimal(t *testing.T) {
 }
 
 func TestStore_BuildMinimalRefuses(t *testing.T) {
+	tier.Require(t, tier.Quick, "busybox")
 	for name, c := range map[string]struct {
 		busybox string
 		cancel  bool

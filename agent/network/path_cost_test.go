@@ -23,6 +23,7 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/network/internal/probe"
 	"github.com/muster-cloud/muster/internal/net/mesh"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -69,9 +70,15 @@ func simulatePeers(key string) {
 	all.Wait()
 }
 
-func TestProbes_OfDirectRoutesAreCheap(t *testing.T) { measureProbes(t, mesh.Direct) }
+func TestProbes_OfDirectRoutesAreCheap(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	measureProbes(t, mesh.Direct)
+}
 
-func TestProbes_OfTunnelsAreCheap(t *testing.T) { measureProbes(t, mesh.Tunnel) }
+func TestProbes_OfTunnelsAreCheap(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	measureProbes(t, mesh.Tunnel)
+}
 
 // measureProbes runs wireguard-go in this process, so that its time counts.
 func measureProbes(t *testing.T, kind mesh.Kind) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/net/directory"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -230,6 +231,7 @@ func (o *gatewaySite) followAdvice(code string) {
 }
 
 func TestWhoReachesWhat_WithUfw(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "ufw")
 	o := newGatewaySite(t, newSite(t))
 	o.stopAgent(o.node)
 	o.node.router = network.NewRouter(o.node.network, network.RouterOptions{Keeper: o.node, Publisher: o.publisher})

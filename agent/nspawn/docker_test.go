@@ -14,6 +14,7 @@ import (
 	"github.com/opencontainers/runtime-spec/specs-go"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -167,6 +168,7 @@ func probeLayer(t *testing.T) []byte {
 
 // TestDocker_ShowsTheSame runs one program from one image with runc, set up as Docker does, and as a service.
 func TestDocker_ShowsTheSame(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "runc", "gcc")
 	h := newHost(t)
 	d, layer := h.openWithSettings(t), probeLayer(t)
 	machine := h.containerSpec(t, "a", layer)

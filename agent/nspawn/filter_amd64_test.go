@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -177,6 +178,7 @@ func (h *host) duringCommand(t *testing.T, d *nspawn.Driver, command driver.Exec
 }
 
 func TestFilter_OnDebian12And13(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", tier.Internet)
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {
 			// With curl, it shares the download of TestNesting_Docker.

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -288,6 +289,7 @@ func TestLinks_StayInTheRoot(t *testing.T) {
 
 // TestDocker_FollowsLinksTheSame has runc confirm what TestLinks_StayInTheRoot wants.
 func TestDocker_FollowsLinksTheSame(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "runc", "gcc")
 	h := newHost(t)
 	manual, err := os.ReadFile("../../docs/reference/docker.md")
 	noError(t, err)

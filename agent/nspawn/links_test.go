@@ -12,10 +12,12 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestLinks_OnDebian12And13(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", tier.Internet)
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {
 			// With curl, it shares the download of TestFilter_OnDebian12And13.

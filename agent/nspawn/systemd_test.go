@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -62,6 +63,7 @@ func TestSystemd_Conforms(t *testing.T) {
 }
 
 func TestSystemd_SameTests(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	for group, names := range onSystemd {
 		t.Run(group, func(t *testing.T) {
 			t.Parallel()

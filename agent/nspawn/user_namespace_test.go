@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/internal/userns"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -32,6 +33,7 @@ func inTestedMode(settings model.Runtime) model.Runtime {
 }
 
 func TestUserNamespace_SameTests(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "runc", "gcc")
 	t.Setenv(userNamespaceVariable, "1")
 	t.Run("conformance", TestDriver_Conforms)
 	t.Run("runc", TestDocker_ShowsTheSame)
@@ -213,6 +215,7 @@ func TestUserNamespace_RefusesWhatCannotWork(t *testing.T) {
 }
 
 func TestUserNamespace_OfABootedSystem(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "runc", "gcc")
 	t.Setenv(userNamespaceVariable, "1")
 	h := newHost(t)
 	d := h.open()

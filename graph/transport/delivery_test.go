@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -258,6 +259,7 @@ func TestDelivery_AClientThatReadsNothing(t *testing.T) {
 // A client that reads a little at a time gets all events, although that takes longer in all than WriteStall allows a
 // connection to make no progress.
 func TestDelivery_ASlowClient(t *testing.T) {
+	tier.Require(t, tier.CI)
 	const stall, total = 400 * time.Millisecond, 30_000
 	withAndWithoutTLS(t, transport.Options{WriteStall: stall}, func(t *testing.T, f *fixture) {
 		f.change(total)

@@ -18,13 +18,11 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
 )
 
 func TestMain(m *testing.M) {
-	tier.Select()
 	goleak.VerifyTestMain(m)
 }
 

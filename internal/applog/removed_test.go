@@ -8,11 +8,13 @@ import (
 
 	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // A log is deleted early only if the disk is short of space, and the server says that its app was removed.
 func TestDiskReserve_LogsOfRemovedAppsMakeRoom(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 100)
 	s := applog.Store{Dir: filepath.Join(dir, "logs")}

@@ -10,9 +10,11 @@ import (
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestDiskReserve_RefusesBackupsButNotPruning(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 200)
 	target, err := backup.OpenTarget(dir)

@@ -11,12 +11,8 @@ import (
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
-func TestMain(m *testing.M) {
-	tier.Select()
-	m.Run()
-}
-
 func TestMakefile_OnMacOS(t *testing.T) {
+	tier.Require(t, tier.Quick, "make")
 	bin := t.TempDir()
 	write(t, filepath.Join(bin, "uname"), "#!/bin/sh\necho Darwin\n")
 	write(t, filepath.Join(bin, "go"), "#!/bin/sh\n")

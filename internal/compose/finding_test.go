@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 	testload "github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // multiply returns lines of which each refers to the one before it several times.
@@ -151,6 +152,7 @@ func checkAnyFile(t *testing.T, text string) (accepted bool) {
 }
 
 func TestTranslate_AnyValueAtAnyKey(t *testing.T) {
+	tier.Require(t, tier.CI)
 	var keys []string
 	for _, rule := range composefile.Rules() {
 		for _, key := range rule.Keys {

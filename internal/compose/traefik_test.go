@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -127,6 +128,7 @@ func TestAddHost_ConfirmsOnlyThatHost(t *testing.T) {
 }
 
 func TestTranslate_MixedLabels(t *testing.T) {
+	tier.Require(t, tier.CI)
 	random := rand.New(rand.NewPCG(1, 2))
 	cases := labelCases()
 	for range 200 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/keyfile"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -70,6 +71,7 @@ func TestRead_Refuses(t *testing.T) {
 }
 
 func TestReplace_KeepsTheOwner(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot)
 	path := filepath.Join(t.TempDir(), "key")
 	if err := keyfile.Replace(path, nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("what is not there: %v", err)

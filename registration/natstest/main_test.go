@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Select()
+	tier.Default(tier.CI, "nats-server")
 	m.Run()
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -59,6 +60,7 @@ func (k key) blackboxModule() settings {
 
 // curl has no verdict on a keyword or a list of statuses, so the comparison with it relies on the test's own verdict.
 func TestBlackbox_AgreesOnEachRedirectAndKey(t *testing.T) {
+	tier.Require(t, tier.All, "prometheus-blackbox-exporter", "dnsmasq")
 	modules := settings{}
 	for _, code := range redirectCodes {
 		for name, one := range keysFor(code) {
@@ -78,6 +80,7 @@ func TestBlackbox_AgreesOnEachRedirectAndKey(t *testing.T) {
 }
 
 func TestBlackbox_AgreesOnTheExpiryOfChains(t *testing.T) {
+	tier.Require(t, tier.All, "prometheus-blackbox-exporter", "dnsmasq")
 	exporter := startBlackbox(t, settings{"tls": settings{"prober": "tcp", "tcp": settings{"tls": true}}})
 	for name, c := range validChains() {
 		t.Run(name, func(t *testing.T) {
@@ -92,6 +95,7 @@ func TestBlackbox_AgreesOnTheExpiryOfChains(t *testing.T) {
 }
 
 func TestBlackbox_AgreesOnDNS(t *testing.T) {
+	tier.Require(t, tier.All, "prometheus-blackbox-exporter", "dnsmasq")
 	checks := map[string]model.Check{
 		"an address":                  {Query: "shop.example", Record: "A", Body: "198.51.100.1"},
 		"another address":             {Query: "shop.example", Record: "A", Body: "198.51.100.2"},

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/externalcheck"
 )
@@ -56,6 +57,7 @@ func startServer(t *testing.T, endpoint, program string, arguments ...string) {
 }
 
 func TestDNS_AsksDnsmasq(t *testing.T) {
+	tier.Require(t, tier.CI, "dnsmasq")
 	endpoint := startDnsmasq(t)
 	const lacks = "CRITICAL CONTENT"
 	for name, c := range map[string]struct{ query, record, body, want, output string }{

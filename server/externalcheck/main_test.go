@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/externalcheck"
 )
@@ -32,7 +31,6 @@ const day = 24 * time.Hour
 var authority = issue(nil, &x509.Certificate{Subject: pkix.Name{CommonName: "root"}, IsCA: true}, -day, 400*day)
 
 func TestMain(m *testing.M) {
-	tier.Select()
 	dir := must(os.MkdirTemp("", "externalcheck"))
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "ca.pem")

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/externalcheck"
 )
@@ -54,6 +55,7 @@ func ping(host string, timeout time.Duration) model.ExternalChecks {
 }
 
 func TestPing_WithAndWithoutRoot(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	if !inOwnNetwork(t) {
 		return
 	}
@@ -106,6 +108,7 @@ func answerAfterSecondEcho(conn *icmp.PacketConn, answered int) {
 }
 
 func TestPing_TimesTheEchoThatWasAnswered(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	if !inOwnNetwork(t) {
 		return
 	}

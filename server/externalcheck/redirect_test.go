@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/externalcheck"
 )
@@ -168,6 +169,7 @@ func (p pair) curlArguments() []string {
 }
 
 func TestHTTP_AgreesWithCurlOnEachRedirectAndKey(t *testing.T) {
+	tier.Require(t, tier.CI, "curl", tier.IPv6)
 	s := &shop{}
 	forEachPair(t, s, func(t *testing.T, p pair) {
 		output, err := exec.Command("curl", p.curlArguments()...).Output()

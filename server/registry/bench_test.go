@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -50,6 +51,7 @@ func write(t testing.TB, w *fixture.Server, callers, n int) float64 {
 }
 
 func TestCommit_ManyCallersShareATransaction(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	// A transaction has the callers that got a processor during the previous one. That is 60 on an idle machine, and
 	// about 20 on a crowded one.

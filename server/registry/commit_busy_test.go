@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func TestCommit_ManyCallersAreNotAwaitedWhileAllProcessorsAreBusy(t *testing.T) {
+	tier.Require(t, tier.CI)
 	w := fixture.Open(t, fixture.Setup{})
 	commit := func(during func()) {
 		fixture.Commit(t, w.Registry, func(state.View, *state.Writes) error { during(); return nil })

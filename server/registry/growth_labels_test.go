@@ -6,12 +6,14 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // A page of selected services reads about as many rows as it returns, also if all services have one of the labels.
 func TestGrowth_ASelectedPageReadsWhatItReturns(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -129,6 +130,7 @@ func (c *leaseCrowd) play(step leaseStep, meter func() int64) int64 {
 }
 
 func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	const small, large = 240, 720 // fewer leases change between two surveys, which makes them look cheaper
 	rowsOfEach := func(t *testing.T, size int, hasOneName bool) (rows []int64) {
@@ -155,6 +157,7 @@ func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
 }
 
 func TestGrowth_LeasesThatHaveReturnedCostNothingAtRest(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, 200, false)
@@ -187,6 +190,7 @@ func TestReportCheck_AFirstReportWaitsForNoPause(t *testing.T) {
 }
 
 func TestGrowth_FirstReportsShareCommits(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, 100, false)
@@ -206,6 +210,7 @@ func TestGrowth_FirstReportsShareCommits(t *testing.T) {
 }
 
 func TestScale_AllNamesStayDownAfterTheirLeasesAreRemoved(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, load.Size(2010, model.MaxExternalServices), false)

@@ -7,12 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // Each step of a maintenance reads a fixed number of rows for each of its services, however many those are.
 func TestGrowth_AMaintenanceCostsTheSameForEachService(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	const small, large = 100, 400
 	all, acknowledge := model.Map{"env": "prod"}, []string{model.WarnFeedNameEmptied}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/externalcheck"
@@ -38,6 +39,7 @@ func registerExternal(t *testing.T, w *fixture.Server, number int, check model.C
 }
 
 func TestGrowth_WaitingTTLChecksAreNotVisited(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

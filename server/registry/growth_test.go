@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
@@ -148,6 +149,7 @@ func costs(t *testing.T, cluster sizedCluster, size int, times int64) map[string
 func manyNodes() int { return load.Size(1000, 10_000) }
 
 func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
+	tier.Require(t, tier.CI)
 	compareCosts(t, grown, manyNodes(), 20)
 }
 
@@ -184,6 +186,7 @@ func BenchmarkGrowth(b *testing.B) {
 }
 
 func TestGrowth_AHeartbeatDoesNotVisitInstances(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

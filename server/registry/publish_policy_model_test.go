@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/store"
@@ -34,6 +35,7 @@ type publishers struct {
 // TestPublishPolicy_FollowsChanges: evaluating only the affected services gives the same entries as evaluating all, at
 // any time, and the feed gets the same entries by differences.
 func TestPublishPolicy_FollowsChanges(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for seed := range load.Size[uint64](2, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
@@ -98,6 +99,7 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 }
 
 func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	small, large := rowsRead(t, 100), rowsRead(t, manyNodes())
 	maps.Copy(small, rowsReadForAService(t, 100))
@@ -113,6 +115,7 @@ func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
 
 // A sweep looks at the instances of those nodes only that may have other conditions.
 func TestScale_ASweepReadsNoInstances(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	const nodes, instances = 100, 5_000
 	dir := t.TempDir()

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -187,6 +188,7 @@ func (m *fullLog) checkSwept(t *rapid.T) {
 }
 
 func TestStore_CompactKeepsWhatReplayNeeds(t *testing.T) {
+	tier.Require(t, tier.CI)
 	root := t.TempDir()
 	made(t, filepath.Join(root, "empty"), 0)
 	runs := 0

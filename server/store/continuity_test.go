@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -49,6 +50,7 @@ func TestCheckpoint_MakesTheDatabaseFileWhole(t *testing.T) {
 
 // A server can be killed at any moment between commits and checkpoints, and starts again.
 func TestOpen_AcceptsWhatAKillLeaves(t *testing.T) {
+	tier.Require(t, tier.CI)
 	dir := t.TempDir()
 	s := open(t, store.Options{Dir: dir})
 	j := newJournal(load(t, s))

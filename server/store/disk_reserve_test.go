@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -14,6 +15,7 @@ import (
 // free space. The server still starts after all of them. An app takes all free space after each step. The disk counts
 // as failed from the first refusal of a request.
 func TestDiskReserve_LastsForHealthForFreeingSpaceAndForAStart(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 1200)
 	s := open(t, store.Options{Dir: dir})

@@ -8,12 +8,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/store"
 )
 
 // TestStore_CheckDisk fills a real disk, and makes room again.
 func TestStore_CheckDisk(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

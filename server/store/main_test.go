@@ -7,7 +7,6 @@ import (
 	"go.uber.org/goleak"
 
 	testload "github.com/muster-cloud/muster/internal/test/load"
-	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestMain lets the test binary be the process that a test kills.
@@ -17,6 +16,5 @@ func TestMain(m *testing.M) {
 		return
 	}
 	testload.ShortenProperties()
-	tier.Select()
 	goleak.VerifyTestMain(m)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -112,6 +113,7 @@ func everyWrite(t *testing.T, s *store.Store, text string, r *rand.Rand) {
 
 // Stores that get the same entries are equal, and equal to a single store that has made the same writes by itself.
 func TestReplica_EntriesHaveEveryColumn(t *testing.T) {
+	tier.Require(t, tier.CI)
 	for seed := range uint64(5) {
 		dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 		single := open(t, store.Options{Dir: dirs[0]})

@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	tier.Select()
+	tier.Default(tier.CI, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{}))
 }
 

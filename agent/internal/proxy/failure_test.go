@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // closedPort returns an address that refuses connections, and that no other test can take: a client's end.
@@ -114,6 +115,7 @@ func TestHugeHeader(t *testing.T) {
 }
 
 func TestEventStream_FlowsUntilTheLastReplicaIsWithdrawn(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -129,6 +131,7 @@ func TestEventStream_FlowsUntilTheLastReplicaIsWithdrawn(t *testing.T) {
 }
 
 func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, _ := w.(http.Hijacker).Hijack()
@@ -142,6 +145,7 @@ func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
 }
 
 func TestLongRequest_EndsIfItKeepsTheLastReplicaFromStopping(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := newSite(t)
 	arrived := make(chan struct{})

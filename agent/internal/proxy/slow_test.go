@@ -6,10 +6,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestSlowTransfers takes over a minute: connections to replicas cannot run in virtual time.
 func TestSlowTransfers(t *testing.T) {
+	tier.Require(t, tier.All)
 	const overLimit = 66 * time.Second
 	var cases sync.WaitGroup
 	defer cases.Wait()

@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // Each app answers SECRET below /admin, except below /admin/hook.
@@ -150,6 +151,7 @@ func TestSpellings_Mux(t *testing.T) {
 }
 
 func TestSpellings_Nginx(t *testing.T) {
+	tier.Require(t, tier.CI, "nginx")
 	dir, address := t.TempDir(), testport.Address(t)
 	file := writeFile(t, dir, "nginx.conf", fmt.Sprintf(nginxApp, address))
 	startProgram(t, address, nil, "nginx", "-e", "stderr", "-p", dir, "-c", file)
@@ -157,6 +159,7 @@ func TestSpellings_Nginx(t *testing.T) {
 }
 
 func TestSpellings_Express(t *testing.T) {
+	tier.Require(t, tier.All, "node")
 	address := testport.Address(t)
 	startProgram(t, address, []string{"NODE_PATH=/usr/share/nodejs"}, "node", "-e", expressApp, address)
 	checkSpellings(t, address)

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/volumecopy"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // pair is a volume and its copy.
@@ -125,6 +126,7 @@ func describe(t *testing.T, root string) (lines []string) {
 }
 
 func TestUpdate_KeepsEveryKindOfFileThroughEveryChange(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot)
 	p := newPair(t, `mkdir -p dir/deep empty to-file
 		for f in a c d gone to-dir same-time setuid to-file/x "$(printf 'dir/\377\n x')"; do echo "$f" > "$f"; done
 		ln a dir/deep/a2; ln a a3; ln -s /nowhere out; ln -s a link; ln -P link link2; mkfifo pipe; : > none
@@ -172,6 +174,7 @@ func TestUpdate_SendsOnlyChangedBlocks(t *testing.T) {
 }
 
 func TestUpdate_NoticesWritesToAMappedFile(t *testing.T) {
+	tier.Require(t, tier.Quick, tier.SharedMemory)
 	p := newPair(t, `echo data > db`)
 	p.age = time.Hour
 	f, err := os.OpenFile(filepath.Join(p.from, "db"), os.O_RDWR, 0)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -244,6 +245,7 @@ func groupHere(t *testing.T) cgroup.Group {
 }
 
 func TestGroup_OnThisHost(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	g := groupHere(t)
 	limits := cgroup.Limits{CPUPercent: 50, MemoryMB: 64, Processes: 20}
 	for _, step := range []func() error{
@@ -302,6 +304,7 @@ func join(t *testing.T, g cgroup.Group) *exec.Cmd {
 
 // A check can end at any moment of a backup's pause.
 func TestGroup_OnThisHostThawsWhileGroupsEnd(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	g := groupHere(t)
 	if err := g.Create(); err != nil {
 		t.Fatal(err)

@@ -14,12 +14,10 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) {
-	tier.Select()
 	goleak.VerifyTestMain(m)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // pages returns the text of the documentation by path.
@@ -97,6 +98,7 @@ func words(line string) (out []string) {
 
 // Every command that a page tells people to type is one, with flags that it has.
 func TestDocs_CommandsAreThere(t *testing.T) {
+	tier.Require(t, tier.CI)
 	count := 0
 	for path, page := range pages(t) {
 		for _, line := range commandLines(page) {

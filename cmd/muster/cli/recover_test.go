@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/backup/inventory"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // serverMachine has the directories of one server, which runs in this process.
@@ -129,6 +130,7 @@ func newestBackup(place string) string { return slices.Max(matches(place + "/_se
 func poolObjects(dir string) []string { return matches(dir + "/files-*/[0-9a-f]*") }
 
 func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
+	tier.Require(t, tier.CI, "git")
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("web", 1)
@@ -160,6 +162,7 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 }
 
 func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
+	tier.Require(t, tier.CI, "git")
 	m, place := newServerMachine(t), t.TempDir()
 	m.start()
 	m.importImage("web", 1)
@@ -265,6 +268,7 @@ func (b blankMachine) editInventory(edit func(*inventory.Inventory)) {
 }
 
 func TestBackupRecover(t *testing.T) {
+	tier.Require(t, tier.CI, "git")
 	original, place := newServerMachine(t), t.TempDir()
 	stop := original.start("--allowed-hosts", "a.example,b.example", "--max-upload", "1500M", "--retain-for", "2d")
 	original.importImage("web", 1)

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -173,6 +174,7 @@ func (f *natsFeed) watch(line string) *watchOutput {
 const renderFromNATS = "render -t TEMPLATE -o FILE"
 
 func TestNATS_CommandsNeedNoServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	f := startNATSFeed(t)
 	f.createStream()
@@ -212,6 +214,7 @@ func TestNATS_CommandsNeedNoServer(t *testing.T) {
 }
 
 func TestNATS_GuardLetsEntriesOfMusterGo(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	f := startNATSFeed(t)
 	f.createStream()
@@ -244,6 +247,7 @@ func TestNATS_GuardLetsEntriesOfMusterGo(t *testing.T) {
 }
 
 func TestNATS_WatchesOutlastTheStream(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	f := startNATSFeed(t)
 	lines, changes := f.watch("registration watch"), f.watch("registration watch --from-now -o json")

@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -118,6 +119,7 @@ func listenLocally(t *testing.T) string {
 }
 
 func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, "service register api http://127.0.0.1:"+listenLocally(t)+"/health --check body=fine", "not published")
@@ -147,6 +149,7 @@ func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
 }
 
 func TestServiceCheck_TakesAnyExitCode(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran,interval=25h")
@@ -162,6 +165,7 @@ func TestServiceCheck_TakesAnyExitCode(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	const job = "{name: backup, address: 127.0.0.%d, checks: [&nightly {kind: ttl, interval: 25h}]}"
@@ -183,6 +187,7 @@ func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesAPublishedServiceOnlyForASuccessor(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	const checked = "{name: db, address: 127.0.0.1, port: %s, checks: [{kind: tcp}]}"
@@ -208,6 +213,7 @@ func backend(host, port int, cluster string) string {
 const pruneAtOnce = " --prune --wait --wait-timeout 1ms"
 
 func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	staging := backend(9, 80, "staging")
@@ -231,6 +237,7 @@ func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
 
 // Load balancers read NATS, so they don't know a successor that the server cannot publish there.
 func TestServiceRegister_PrunesNothingWhileNATSIsUnreachable(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	refusesConnections := httptest.NewServer(nil)
 	refusesConnections.Close()
@@ -245,6 +252,7 @@ func TestServiceRegister_PrunesNothingWhileNATSIsUnreachable(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	jobAt := func(host int) string {
@@ -263,6 +271,7 @@ func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, m.applying(backend(1, 80, "main"), backend(2, 80, "main")))
@@ -299,6 +308,7 @@ func (m *monitor) interrupted(operation string, nth int32, act func()) *monitor 
 }
 
 func TestServiceRegister_PrunesNothingThatAnotherCommandApplies(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	const stopped = "another command has just moved or removed"
 	for name, c := range map[string]struct {

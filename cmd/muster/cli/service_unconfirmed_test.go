@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // serveHealthPage returns the port of a web server on loopback that has only the page /health.
@@ -29,6 +30,7 @@ func serveHealthPage(t *testing.T) (port string) {
 
 // A mistyped path leaves a check OK until failAfter runs have failed. Neither --wait nor --prune may rely on that.
 func TestServiceRegister_PrunesAndSucceedsOnlyAfterAPassedRun(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	m := startMonitor(t)
 	const item = "{name: api, address: 127.0.0.1, port: %s, checks: [{kind: http, path: %s, interval: 1s, failAfter: 1000}]}"

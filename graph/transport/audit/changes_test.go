@@ -15,11 +15,13 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/compat/schema"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestAudit_SchemaChanges compares the rules of `make compat` with those of graphql-js, on
 // the schema with up to three changes at random places.
 func TestAudit_SchemaChanges(t *testing.T) {
+	tier.Require(t, tier.All, "node")
 	original, err := os.ReadFile("../../../schema.graphqls")
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,6 +26,7 @@ export const wrongInRelay = (d: instancesQuery$data): number => d.instances!.nod
 // The TypeScript example builds with the real generators, which take about 250 MB, has typed scalars, and lists the
 // instances.
 func TestExample_TypeScript(t *testing.T) {
+	tier.Require(t, tier.All, "node", "npm", tier.Internet)
 	dir := t.TempDir()
 	build := exec.CommandContext(t.Context(), "sh", "-ec", `
 		cp --parents schema.graphqls examples/*.graphql examples/typescript/*.* "$0"

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/image/archive"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func file(name, text string) tar.Header {
@@ -153,6 +154,7 @@ func bomb(t *testing.T, size int64) []byte {
 }
 
 func TestRefusesBombs(t *testing.T) {
+	tier.Require(t, tier.CI)
 	small := bomb(t, 200<<20)
 	for name, c := range map[string]struct {
 		data    []byte
@@ -316,6 +318,7 @@ func grow(t *testing.T) string {
 }
 
 func TestRoundTrip(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	root := grow(t)
 	var packed, again, canonical bytes.Buffer
 	left, err := archive.Pack(t.Context(), &packed, root)
@@ -388,6 +391,7 @@ func TestCanonical_IsTheSameHoweverItCame(t *testing.T) {
 }
 
 func TestUnpacksWhatTarMakes(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	root := grow(t)
 	holes, err := os.Create(filepath.Join(root, "holes"))
 	if err != nil {

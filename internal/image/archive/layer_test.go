@@ -15,6 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/image/archive"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // listLayer describes a tree: each path with its content, target or kind.
@@ -46,6 +47,7 @@ func listLayer(t *testing.T, dir string) string {
 }
 
 func TestUnpackLayer(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	file, link := ocitest.File, ocitest.Symlink
 	special := func(name string, kind byte, target string) ocitest.Entry {
 		return ocitest.Entry{Header: tar.Header{Name: name, Typeflag: kind, Linkname: target, Devmajor: 8}}

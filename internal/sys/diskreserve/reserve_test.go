@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -21,6 +22,7 @@ func wantParts(t *testing.T, dir, when string, want int) {
 }
 
 func TestDiskReserve_IsSpentOnlyOnAFullDiskAndReturns(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 1200)
 	diskreserve.Fill(dir)
@@ -46,6 +48,7 @@ func TestDiskReserve_IsSpentOnlyOnAFullDiskAndReturns(t *testing.T) {
 }
 
 func TestDiskReserve_TakesNoMemory(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("none", dir, "tmpfs", 0, "size=2g"); err != nil {
 		t.Fatal(err)

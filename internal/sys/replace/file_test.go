@@ -14,12 +14,8 @@ import (
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
-func TestMain(m *testing.M) {
-	tier.Select()
-	m.Run()
-}
-
 func TestDiskReserve_AFileOnAFullDiskIsOldOrNew(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 16)
 	path := filepath.Join(dir, "record")

@@ -4,11 +4,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestApps_SeveralPorts rolls out an app with TCP and UDP on one number, a second port, a range, a free port and
 // a port on the loopback. Then a release fails that names a port on which nothing listens.
 func TestApps_SeveralPorts(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 1)
 	s.first("--drain-for", "1s", "--before-deploy", "true", "-p", "53:8080", "-p", "53:8080/udp", "-p", "80:8080",
 		"-p", "7000-7099:8000-8099", "-p", "any:8080", "-p", "127.0.0.1:81:8080")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -41,6 +42,7 @@ fails 1 'No such file' muster cp tree prod/web:/no/where
 `
 
 func TestApp_ExecRunCopyAndForward(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 1)
 	script := s.beside("sh", "-exc", sessionScript)
 	script.Dir = t.TempDir()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -46,6 +47,7 @@ func (s *appSite) scalesDown(what string, release int, urls ...string) {
 // TestApps_BehindLoadBalancers updates and scales an app on three hosts. nginx and HAProxy follow the discovery feed, and
 // retry nothing.
 func TestApps_BehindLoadBalancers(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 3)
 	s.first("--replicas", "3", "--publish", "any", "--drain-for", balancedDrain())
 	if nodes := s.runs(1, 3); len(slices.Compact(nodes)) != 3 {
@@ -62,6 +64,7 @@ func TestApps_BehindLoadBalancers(t *testing.T) {
 
 // TestApps_FixedPort does the same on one host, whose port 80 the replicas share.
 func TestApps_FixedPort(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 1)
 	s.first("--replicas", "3", "--publish", "80", "--drain-for", "1s") // shorter than a slow request
 	url := "http://" + addressOf(1) + "/"
@@ -125,6 +128,7 @@ func TestApps_FailingReleases(t *testing.T) {
 // TestApps_ServerKilledAtEachStep kills the server after each kind of step. The rollout continues where it was: no
 // replica and no migration is started twice, and no request fails.
 func TestApps_ServerKilledAtEachStep(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 1)
 	s.first("--replicas", "2", "--publish", "80", "--drain-for", "1s")
 	g := newGate(t, s.dir)

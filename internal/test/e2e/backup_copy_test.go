@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // mountSmallDisk gives the volumes of the first node a disk of 4 GiB with ext4.
@@ -47,6 +49,7 @@ func awaitSettled(t *testing.T) {
 }
 
 func TestBackups_WithoutReflinksOnlyChangedFilesAreCopied(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	defer s.mountSmallDisk()()
 	s.deployNotes()
@@ -83,6 +86,7 @@ if [ "$3" = backup ] && [ -e "$0.once" ]; then sh "$0.once"; rm "$0.once"; fi
 exec %s "$@"`
 
 func TestBackups_WithoutReflinksUnchangedFilesAddNothing(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	dir, program := t.TempDir(), strings.TrimSpace(command(t, "sh", "-c", "command -v restic"))
 	check(t, os.WriteFile(dir+"/restic", fmt.Appendf(nil, writingRestic, program), 0o700))
 	check(t, os.Setenv("PATH", dir+":"+os.Getenv("PATH"))) // the test has its own process
@@ -108,6 +112,7 @@ func TestBackups_WithoutReflinksUnchangedFilesAddNothing(t *testing.T) {
 }
 
 func TestBackups_RepairTheirRepository(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	s.deployNotes()
 	s.key = s.createKey()

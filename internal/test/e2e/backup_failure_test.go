@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // deployIdle runs the app notes, which leaves its volume alone. It returns the directory of that volume.
@@ -44,6 +46,7 @@ func TestBackups_AFailedOneFreesItsSpace(t *testing.T) {
 }
 
 func TestBackups_TheCommandAfterRunsInEveryCase(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	lock := s.deployIdle() + "/locked"
 	s.backUp("notes")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -108,6 +109,7 @@ func (s rehearsalStack) timeCopy(since time.Time) (took time.Duration, size stri
 
 // TestBackups_VisitorsWait backs up a PostgreSQL with default settings, while rows all over its table change.
 func TestBackups_VisitorsWait(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "weed")
 	s, stalls := startStackWithBucket(t)
 	rows := load.Size(20, 1000) * 1e6 / 2048
 	s.sql(fmt.Sprintf(`CREATE TABLE bulk AS SELECT n, 0 AS version, (SELECT string_agg(sha512(int8send(n*30+k)), '')

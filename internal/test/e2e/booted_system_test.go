@@ -3,10 +3,13 @@ package e2e_test
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestBootedSystem does what the owner of a real Debian does.
 func TestBootedSystem(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh")
 	c := openCheckout(t)
 	archive, err := filepath.EvalSymlinks(debianLink)
 	check(t, err)

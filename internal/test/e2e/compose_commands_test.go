@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const commandsProject = `
@@ -30,6 +32,7 @@ volumes: {data: {}, only: {}}
 `
 
 func TestComposeCommands(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	site := newAppSite(t, 1)
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	site.mustCLI("image", "import", "redis", stackLayout(t, "redis"))
@@ -71,6 +74,7 @@ volumes: {data: {}}
 `
 
 func TestComposeCommands_AMigrationHasNoOtherWriter(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	site := newAppSite(t, 1)
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	runComposeSteps(t, site, migratedProject, []composeStep{

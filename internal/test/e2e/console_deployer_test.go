@@ -9,10 +9,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // An ADMIN makes the key of a project in the console. With it, every page works and none shows another project.
 func TestConsole_Deployer(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	site := &appSite{newHostServerFor(t, 1, "--default-registry", "none")}
 	site.startLight()
 	site.joined()

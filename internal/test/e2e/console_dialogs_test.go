@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const counterFile = `name: counter
@@ -34,6 +36,7 @@ volumes: {visits: {}}`
 // A dialog says what the server would do, offers the consent that a refusal asks for, and does nothing twice. The steps
 // share one cluster, in which the project counter and two persistent instances begin on light2.
 func TestConsole_Dialogs(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := resourcePages{withConsole(newAppSite(t, 2, "--acme-directory", "none")), newBrowser(t)}
 	c.mustCLI("node", "cordon", "light1")
 	c.ask(nil, `mutation ($file: String!) { applyCompose(input: {name: "counter", file: $file}) { revision } }`,

@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestConsole_Instance launches a persistent instance, gives it a port, a domain and a volume, and restores and clones
 // it, by keyboard.
 func TestConsole_Instance(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := resourcePages{withConsole(newAppSite(t, 1, "--acme-directory", "none")), newBrowser(t)}
 	c.b.do(chromedp.Navigate(c.link()))
 	c.launchPersistent()

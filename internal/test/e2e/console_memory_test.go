@@ -11,6 +11,8 @@ import (
 
 	"github.com/chromedp/cdproto/heapprofiler"
 	"github.com/chromedp/chromedp"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // heapSnapshot is V8's format. Nodes has one number for each of NodeFields, object after object.
@@ -62,6 +64,7 @@ func liveBytes(b *tab) (sum float64) {
 
 // TestLiveBytes plants leaks of about the size at which TestConsole_Scale must fail.
 func TestLiveBytes(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(server.Close)
 	b := newBrowser(t)

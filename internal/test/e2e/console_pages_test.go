@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,6 +21,7 @@ func state(word string) (selector, text string) { return ".title .state", word }
 
 // TestConsole_Actions does everything that the pages offer by keyboard, and inspects each page and dialog.
 func TestConsole_Actions(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := withConsole(newAppSite(t, 2, "--volume-backup-to", t.TempDir()))
 	b := newBrowser(t)
 	b.do(chromedp.Navigate(c.link()))

@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -107,6 +108,7 @@ func card(id string) string { return fmt.Sprintf(".problem[data-id=%q]", id) }
 
 // TestConsole_TenProblems plants ten problems, finds each on the first page, and follows its remedy.
 func TestConsole_TenProblems(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := newProblemSite(t)
 	c.plant()
 	b, link := newBrowser(t), c.link()

@@ -7,6 +7,8 @@ import (
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const (
@@ -23,6 +25,7 @@ type projectUser struct {
 
 // TestConsole_Project follows a pasted stack from an empty cluster to its removal, by keyboard.
 func TestConsole_Project(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	authority, backups := startPebble(t), t.TempDir()
 	site := &appSite{newHostServerFor(t, 2, append(authority.flags, "--default-registry", "none")...)}
 	authority.plugInto(t, site.net)

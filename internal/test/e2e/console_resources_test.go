@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // plantedMarkup is shown whole only by a page that treats it as text.
@@ -30,6 +31,7 @@ type resourcePages struct {
 
 // TestConsole_Resources uses the pages for hosts, data, images, secrets, jobs and alerts by keyboard.
 func TestConsole_Resources(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := resourcePages{withConsole(newAppSite(t, 1, "--acme-directory", "none")), newBrowser(t)}
 	deploy := []string{"deploy", "db", "--wait", "--volume", "files:/data", "--user", "root", "--port", "8080"}
 	c.sh("httpd -p 8080 -h /data; "+waits, slices.Concat(deploy, small)...)

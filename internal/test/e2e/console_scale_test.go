@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -27,6 +28,7 @@ const changesPerSecond = 50
 // TestConsole_Scale keeps a page open on a changing cluster of simulated machines, and cuts its connection once. The
 // page must receive each change of the log once and in order. In a proof it also measures interactions and memory.
 func TestConsole_Scale(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	size := scale{20, 4, 10, 10 * time.Second}
 	if isWhole() {
 		size = scale{500, 100, 50, 10 * time.Minute}

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -36,6 +37,7 @@ type diaryUser struct{ projectUser }
 
 // TestCopies_Console copies a project, rehearses, follows a tag and takes that update back, by keyboard.
 func TestCopies_Console(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	site := &appSite{newHostServerFor(t, 1, "--default-registry", "none")}
 	site.startLight()
 	site.joined()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,6 +21,7 @@ import (
 // replica until an instance on a real node no longer resolves it. The agent updates its rules before its names, so that
 // time includes both.
 func TestDirectory_AmongManyReplicas(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	const perApp, perNode, changes = 50, 100, 20
 	most := load.Size(200, 10_000)
 	h := newHostServerFor(t, 1, "--heartbeat-interval", "10s", "--unhealthy-after", "4m")

@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestExternal_LosesMostAndThenAllAcrossAFailover has three servers check three web servers behind nginx. The checks
 // use another port than visitors, so that either can be cut off.
 func TestExternal_LosesMostAndThenAllAcrossAFailover(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := &outsideShop{bareServer: &bareServer{t: t, dir: t.TempDir()}}
 	servers := s.startThreeServers()
 	webs := []string{firstWeb, secondWeb, "127.0.0.13"}

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestExternal_ManyChecks measures HTTP checks every 10 s, of which a tenth hang. It needs an idle machine.
 func TestExternal_ManyChecks(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	cores := map[int]float64{}
 	for _, count := range []int{100, 1000} {
 		t.Run(strconv.Itoa(count), func(t *testing.T) { cores[count] = measureChecks(t, count) })

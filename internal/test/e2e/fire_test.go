@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -45,6 +46,7 @@ type disasterSite struct {
 }
 
 func TestFire_OneMachine(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "buildah")
 	f := newDisasterSite(t, 1)
 	f.deployShopAndBlog()
 	f.setUpDirectory()
@@ -53,6 +55,7 @@ func TestFire_OneMachine(t *testing.T) {
 }
 
 func TestFire_ThreeMachinesFromS3WithKills(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "buildah", "weed")
 	f := newDisasterSite(t, 3)
 	f.serveBucket()
 	f.deployShopAndBlog()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // footprint is what processes of muster and systemd-nspawn use, by their names.
@@ -62,6 +63,7 @@ func (s *pathSite) measureFootprint(l *lightNode) footprint {
 
 // TestFootprint measures a machine with the server and idle apps. Only an idle machine is held to the limit of CPU.
 func TestFootprint(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	t.Setenv("GOGC", "")
 	s := newPathSite(t, "", "")
 	l, peer := s.light[0], s.light[1]

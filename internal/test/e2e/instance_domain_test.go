@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const devURL = "https://dev.example/"
@@ -24,6 +26,7 @@ type domainSite struct {
 // TestFire_DomainOfAnInstance keeps a domain with a password through a stopped agent, a reboot, a move and the loss of
 // the cluster, while visitors check that no other instance answers for the domain.
 func TestFire_DomainOfAnInstance(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	d := &domainSite{disasterSite: newDisasterSite(t, 2)}
 	d.second = d.machines[1]
 	d.authority.names.Store("dev.example", addressOf(d.first.number))

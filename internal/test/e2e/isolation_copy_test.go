@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // mocked is a cluster in which all mocks pass their connections to one counter outside, which outlasts reboots.
@@ -22,6 +24,7 @@ type mocked struct {
 const isolationFile = "--file=testdata/isolation/compose.yaml"
 
 func TestIsolation_NoMockHearsFromACopy(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	m := newMocked(t)
 	t.Setenv("RELEASE", "1")
 	m.muster("up", "-p", "shop", isolationFile, "--yes", "--wait")

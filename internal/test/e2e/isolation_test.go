@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -16,6 +17,7 @@ func knock(addresses ...string) string {
 
 // TestIsolation_OnTwoNodes runs the same programs in an open and in an isolated project. Each calls out at its start.
 func TestIsolation_OnTwoNodes(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 2)
 	says(t, s.mustCLI("project", "isolate", "copy"), "copy is isolated")
 	own := []string{"db:80", "db-1:80", "db-2:80"}

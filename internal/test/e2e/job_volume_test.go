@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestProjectData_AJobWaitsForABackupAndMovesAlong starts a run while a backup has paused a writer of its volume.
 func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	site := newBackupSite(t, 2)
 	defer site.mountSmallDisk()()
 	s := deployWriters(site)

@@ -10,12 +10,14 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestKill_AtEachStep kills the agent, the supervisor where there is one, and both, at each step of a launch, a stop, a restart and
 // a termination. Each time the instance comes to what is desired, runs at most once meanwhile, and leaves nothing.
 func TestKill_AtEachStep(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	newKiller(t).walk(t, casesOf)
 }
 

@@ -3,10 +3,13 @@ package e2e_test
 import (
 	"regexp"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestLaptop_Recovers loses the rented machine's cluster with its program, and brings it back from the laptop.
 func TestLaptop_Recovers(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh", "skopeo", "weed")
 	l := bootLaptop(t)
 	l.asUser(`ssh-keyscan 203.0.113.7 >~/.ssh/known_hosts; muster init root@203.0.113.7
 muster deploy notes --image minimal --volume notes:/data --user 0 --stable-for 1s --wait -- sleep 9999

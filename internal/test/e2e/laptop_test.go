@@ -19,6 +19,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/program"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const (
@@ -61,6 +62,7 @@ type laptopSite struct {
 }
 
 func TestLaptop(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh", "skopeo", "weed")
 	l := bootLaptop(t)
 	calls := l.serveOutside()
 	l.serveImage()

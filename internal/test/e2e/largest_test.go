@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -34,6 +35,7 @@ command: [sh, -c, 'echo $(env | grep -c ^SETTING_) variables, $(grep -c " /data/
 // TestLargestApp follows the largest app through request, report and the restore of an older database, with the default
 // settings of server and agent.
 func TestLargestApp(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	g := &twoMachines{gated: newGated(t)}
 	g.listen()
 	g.agent(hostServer)

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // balancedSite has three servers, some web servers, and each load balancer of the examples in front of them.
@@ -30,6 +32,7 @@ type balancedWeb struct {
 }
 
 func TestLoadBalancers_FollowTheExamples(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "nginx", "haproxy", "traefik", "dnsmasq", "unbound", "prometheus")
 	s := &balancedSite{bareServer: &bareServer{t: t, dir: t.TempDir()}, balancers: map[string]string{}}
 	s.servers = s.startThreeServers()
 	var webs []*balancedWeb

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // ledgerFile has a second writer, which the dependency would keep running while the data is replaced.
@@ -55,6 +57,7 @@ func (l ledger) query(sql, want string) {
 }
 
 func TestLocalPath_WithPostgreSQL(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	const add, count = "insert into rows select generate_series(1, 1000);", "select count(*) from rows"
 	l := ledger{newAppSite(t, 1), t.TempDir()}
 	l.mustCLI("image", "import", "postgres", postgresLayout(t))
@@ -102,6 +105,7 @@ services:
 `
 
 func TestLocalPath_OfSeveralServices(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	l := ledger{newAppSite(t, 1), t.TempDir()}
 	check(t, os.MkdirAll(l.top+"/shop/data/img", 0o755))
 	check(t, os.WriteFile(l.top+"/shop/compose.yaml", []byte(sharedPathFile), 0o644))
@@ -128,6 +132,7 @@ const exporterFile = `services:
 `
 
 func TestLocalPath_CopiesSayWhereTheDataIs(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "git")
 	const lacks = "./data is not the live data, and lacks"
 	l := ledger{newAppSite(t, 1), t.TempDir()}
 	check(t, os.MkdirAll(l.top+"/shop/html", 0o755))

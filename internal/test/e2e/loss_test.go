@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -74,6 +75,7 @@ func (s *appSite) loses(p *proxies, how string, lose func(*lightNode) (back func
 
 // TestLoss_ReplicasMove kills one host of three and cuts off another. When two fall silent, the brake holds.
 func TestLoss_ReplicasMove(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	times := lossSettings()
 	s, p := balanced(t, times.flags()...)
 	s.loses(p, "kill", s.powerOff)
@@ -105,6 +107,7 @@ func TestLoss_ReplicasMove(t *testing.T) {
 
 // TestLoss_Drain drains the hosts in turn under load, and removes the last one.
 func TestLoss_Drain(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s, p := balanced(t)
 	_, requests := appRounds()
 	load, round := s.load(p.nginx.url, p.haproxy.url), 0

@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	tier.Select()
+	tier.Default(tier.CI, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{
 		Around:      runInOwnHome,
 		Ahead:       []string{"TestJourney", "TestPaths_Journey", "TestIsolation_NoMockHearsFromACopy"},

@@ -15,12 +15,14 @@ import (
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/ssetest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const checkoutAPI = "http://127.0.0.1:9000/graphql"
 
 // TestManual_README runs the commands and GraphQL operations of the README, and then the tabs of the playground.
 func TestManual_README(t *testing.T) {
+	tier.Require(t, tier.Quick, tier.Root, "systemd-nspawn", "busybox", "nft", "curl")
 	c := followPage(t, "README.md")
 	c.repeatStoryAfterRestart()
 	c.endStory()

@@ -13,11 +13,13 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestMany puts more on a node than it usually has.
 func TestMany(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := newCloud(t)
 	api := c.client()
 	run := func(name string, test func(*testing.T, *client.Client)) {

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // A slow migration meets a closed terminal, a second up that also changes the database, and a killed server.
 func TestCopies_AMigrationRunsOnceAndLosesNoRow(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "migration", "web", "toolbox", "postgres")
 	sql := func(query string) string {
 		return strings.TrimSpace(s.mustCLI("exec", "migration/shell", "--", "psql", "-Atc", query))

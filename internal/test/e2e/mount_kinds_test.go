@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 	"github.com/muster-cloud/muster/model"
 )
@@ -86,6 +87,7 @@ func TestMounts_OfComposeServices(t *testing.T) {
 
 // TestSystemd_SecretsAfterABoot passes a secret to a unit, and again after the node has lost its memory.
 func TestSystemd_SecretsAfterABoot(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	n := newNode(t)
 	n.muster(t, "image", "build-minimal", "--state-dir", "/var/tmp/agent")
 	n.serve(t)

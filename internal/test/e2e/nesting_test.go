@@ -9,11 +9,13 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/program"
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestNesting_Docker runs Docker in an instance on Debian 13, whose systemd-nspawn leaves no complete sysfs. The host has
 // no route out. `make test-v2` runs the same script on cgroup v2.
 func TestNesting_Docker(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap")
 	binary, err := program.Path()
 	check(t, err)
 	scripts, err := filepath.Abs("../../build/v2")

@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // Images that a real builder makes, from the programs of this machine.
 func TestOCI_Built(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	storage := t.TempDir()
 	conf := fmt.Sprintf("[storage]\ndriver = \"vfs\"\ngraphroot = %q\nrunroot = %q\n", storage+"/graph", storage+"/run")
 	check(t, os.WriteFile(storage+"/storage.conf", []byte(conf), 0o600))

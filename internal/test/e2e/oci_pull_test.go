@@ -12,9 +12,11 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestOCI_Pull(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	h := newRegistrySite(t)
 	h.run("bad input has its own message and leaves nothing", h.badInput)
 	h.run("a disk fills up", h.fullDisks)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -119,6 +120,7 @@ func (d *database) record() *model.VolumeRecord {
 
 // TestOCI_PostgreSQLIsRecovered loses the node of a database that is written to all the time.
 func TestOCI_PostgreSQLIsRecovered(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	target := t.TempDir()
 	d := &database{appSite: newAppSite(t, 3, append(shortLoss.flags(), "--volume-backup-to", target)...)}
 	d.createKey()
@@ -192,6 +194,7 @@ func (d *database) findsDamage(target string) {
 
 // TestOCI_VolumeBackupsInS3 restores a volume from a real S3 server, after the server has lost its database.
 func TestOCI_VolumeBackupsInS3(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "weed")
 	t.Setenv("AWS_ACCESS_KEY_ID", "test-key")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test-secret")
 	const place = "s3://backups/volumes?endpoint=http://127.0.0.1:8333"

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestPackages_RPM lists the files of the RPM packages. They are those of the Debian package, apart from a few places.
 func TestPackages_RPM(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	packages := buildPackages(t, t.TempDir(), "VERSION=0.3.0-dev.7+abc", "ARCH=amd64 arm64", "FORMAT=rpm")
 	const version = "0.3.0~dev.7+abc"
 	order := fmt.Sprintf("%%{lua:print(rpm.vercmp(%q, %q) .. rpm.vercmp('0.3.0', %[1]q))}", version, releasedPackage)
@@ -37,6 +40,7 @@ func TestPackages_RPM(t *testing.T) {
 
 // TestPackages_ARM runs the program of the arm64 package, with the C library of Debian's cross compiler.
 func TestPackages_ARM(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	dir := buildPackages(t, t.TempDir(), "VERSION=0.0.2", "ARCH=arm64")
 	command(t, "dpkg-deb", "--extract", filepath.Join(dir, "muster_0.0.2_arm64.deb"), dir)
 	program := filepath.Join(dir, "usr/bin/muster")

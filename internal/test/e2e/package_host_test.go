@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // packaged is a host on which docs/guides/install.md is followed. Its commands run in /opt/packages.
@@ -96,6 +97,7 @@ func within(t *testing.T, what string, ok func() bool) {
 // TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/guides/install.md. A second
 // host joins the first.
 func TestPackages_Debian(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	packages := buildTwoVersions(t)
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {

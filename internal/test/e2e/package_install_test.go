@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestPackages_MakeInstall installs into a directory, as a packager does.
 func TestPackages_MakeInstall(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	dir := t.TempDir()
 	command(t, "make", "-C", "../../..", "install", "PREFIX=/usr", "DESTDIR="+dir)
 	for path, want := range map[string]string{

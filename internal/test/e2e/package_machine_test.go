@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // keyedHosts returns a host with a server and its agent, and one with sshd on port 2222. The first has a key for root
@@ -85,6 +87,7 @@ func (h packaged) uid(t *testing.T, node string) string {
 
 // TestPackages_MachineAdd adds a host to a cluster with sshd and sudo: with the server's program, then with a package.
 func TestPackages_MachineAdd(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	server, other := keyedHosts(t)
 	within(t, "the server's own node is HEALTHY", func() bool {
 		out, err := server.Try(t.Context(), "muster", "node", "list")

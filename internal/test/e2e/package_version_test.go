@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const modulePath = "github.com/muster-cloud/muster"
@@ -16,6 +18,7 @@ const modulePath = "github.com/muster-cloud/muster"
 // TestPackages_Version installs the program with `go install …/cmd/muster@VERSION`, from a module proxy that has this
 // source tree as a release. The program knows the version.
 func TestPackages_Version(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	// Each run has a version of its own, because Go caches a version for good.
 	version := "0.13.0-test.t" + time.Now().UTC().Format("20060102150405")
 	proxy, programs := t.TempDir(), t.TempDir()
@@ -41,6 +44,7 @@ func TestPackages_Version(t *testing.T) {
 
 // TestPackages_OwnVersion checks that the program and the manual pages have the version of their package.
 func TestPackages_OwnVersion(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	dir := buildPackages(t, t.TempDir(), "VERSION=0.0.1")
 	command(t, "dpkg-deb", "--extract", filepath.Join(dir, "muster_0.0.1_"+runtime.GOARCH+".deb"), dir)
 	if out := command(t, filepath.Join(dir, "usr/bin/muster"), "version"); !strings.HasPrefix(out, "muster 0.0.1 (") {

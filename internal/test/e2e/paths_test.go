@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -68,6 +69,7 @@ func TestPaths(t *testing.T) {
 
 // TestPaths_FollowTheNetwork changes what the switch between two hosts drops.
 func TestPaths_FollowTheNetwork(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newPathSite(t, "", "")
 	a, b := s.light[0], s.light[1]
 	s.startAgent(a)
@@ -107,6 +109,7 @@ func hasPathCondition(n *client.Node) bool {
 // TestPaths_WorkingRoutesStay sends pings between instances while the nodes' own pings are dropped, and while an agent
 // is frozen, stopped and started.
 func TestPaths_WorkingRoutesStay(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newPathSite(t, "", "")
 	a, b := s.light[0], s.light[1]
 	s.setSwitchRules("ip protocol icmp ip daddr & 0.0.0.255 == 0.0.0.1 drop")
@@ -134,6 +137,7 @@ func TestPaths_WorkingRoutesStay(t *testing.T) {
 
 // TestPaths_Encrypt also logs the throughput of each kind of path.
 func TestPaths_Encrypt(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newPathSite(t, "", "", "")
 	a, b, c := s.light[0], s.light[1], s.light[2]
 	for _, l := range s.light {
@@ -173,6 +177,7 @@ func TestPaths_Encrypt(t *testing.T) {
 // TestPaths_OrdinaryNATsAndALAN has two hosts that open a tunnel through their NATs, and a LAN in which only one host
 // accepts tunnels. A router announces its smaller MTU.
 func TestPaths_OrdinaryNATsAndALAN(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newPathSite(t, "", "", homeNAT, homeNAT+"\nrouter ip link set eth0 mtu 1380")
 	open, closed, home, other := s.light[0], s.light[1], s.light[2], s.light[3]
 	s.setSwitchRules("ip daddr " + addressOf(closed.k) + " " + dropTunnels)
@@ -190,6 +195,7 @@ func TestPaths_OrdinaryNATsAndALAN(t *testing.T) {
 
 // TestPaths_Journey has the journey's machines behind different NATs. A third one, in a cloud, relays between them.
 func TestPaths_Journey(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	j := newJourney(t, func(j *journey) {
 		j.first.router = homeNAT
 		j.second.router = strictNAT

@@ -4,10 +4,13 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestPaths_BesideAVPN gives both ends of a tunnel a route for 10.0.0.0/8 that leads nowhere.
 func TestPaths_BesideAVPN(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newPathSite(t, "", "")
 	a, b := s.light[0], s.light[1]
 	s.setSwitchRules(dropForeign)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/program"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestPersistent_Busybox takes a small system through a full disk, a restore, a clone and a move.
@@ -103,6 +104,7 @@ type debianSite struct {
 // TestPersistent_Debian is the life of a machine: it is backed up, damaged, restored, given a volume, cloned, moved,
 // and recovered after the loss of its node and of the cluster.
 func TestPersistent_Debian(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh")
 	d := &debianSite{disasterSite: newDisasterSite(t, 2), home: t.TempDir()}
 	second := d.machines[1]
 	d.launch()

@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // A copy has the rows of its backup, gets a host and a destructive migration, and leaves only a person's volume behind.
 func TestCopies_APreviewRunsOnTheBackup(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "undo", "web", "toolbox", "postgres")
 	s.fails("muster project backup undo", "project", "copy", "undo", "try")
 	const psql = "PGPASSWORD=only-for-this-test psql -U postgres"

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -64,6 +65,7 @@ func (s *moveSite) checkMoved() {
 }
 
 func TestProjectData_TheFinalCopyIsShort(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s, files := newMoveSite(t), 100
 	if isWhole() {
 		files = 2000
@@ -86,6 +88,7 @@ func TestProjectData_TheFinalCopyIsShort(t *testing.T) {
 }
 
 func TestProjectData_AMoveSurvivesKills(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newMoveSite(t)
 	s.afterClose = func() { killProcess(s.server) }
 	victims := map[string]func(){
@@ -125,6 +128,7 @@ func TestProjectData_AMoveSurvivesKills(t *testing.T) {
 }
 
 func TestProjectData_AFullDiskStopsNothing(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newMoveSite(t)
 	dir := s.to.state + "/volumes"
 	command(t, "mkdir", "-p", dir)
@@ -142,6 +146,7 @@ func TestProjectData_AFullDiskStopsNothing(t *testing.T) {
 }
 
 func TestProjectData_BackUpAndRecover(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newMoveSite(t, shortLoss.flags()...)
 	s.createKey()
 	t.Log(s.prints("writers were paused", "project", "backup", "shop"))

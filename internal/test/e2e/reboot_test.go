@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // serve installs and starts server and agent on a host whose state outlives its boots, and waits for the node.
@@ -68,6 +70,7 @@ systemctl daemon-reload`, machine))
 // same generation on its own disk, with its service, although the file that that came from is gone. What was stopped, and what had
 // ended, stays as it was.
 func TestSystemd_Reboot(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	n := newNode(t)
 	n.muster(t, "image", "build-minimal", "--state-dir", "/var/tmp/agent")
 	n.serve(t)

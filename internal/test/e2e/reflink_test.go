@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/volume/reflink"
 )
 
@@ -105,6 +106,7 @@ func mebibytesRead(t *testing.T, pid int) (n int) {
 }
 
 func TestBackups_WithReflinksResticRunsAfterThePause(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := &backupSite{target: t.TempDir()}
 	s.appSite = newAppSite(t, 1, "--volume-backup-to", s.target)
 	volumes := s.light[0].state + "/volumes"

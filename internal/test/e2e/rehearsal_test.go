@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -111,6 +112,7 @@ func (s *realStack) importNextPostgres(sql func(string) string) {
 }
 
 func TestCopies_RehearsalStopsWhatFailsOnTheRealData(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRehearsalStack(t)
 	s.afterClose = func() { killProcess(s.server) }
 	s.importNextPostgres(s.sql)
@@ -154,6 +156,7 @@ func TestCopies_RehearsalStopsWhatFailsOnTheRealData(t *testing.T) {
 }
 
 func TestCopies_RehearsalTime(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRehearsalStack(t)
 	megabytes := load.Size(20, 1000)
 	// Four rows of random bytes fill a page of 8 KiB.

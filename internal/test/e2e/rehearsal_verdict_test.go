@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // shopUpdate is an update of testdata/stacks/teashop.
@@ -226,6 +227,7 @@ func (s rehearsedProject) rehearseAndAccept(u shopUpdate) {
 }
 
 func TestCopies_RehearsalVerdicts(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newRealStack(t, "teashop", 1, "toolbox", "postgres")
 	var reached atomic.Int32
 	outside := s.net.listen(t, hostServer)
@@ -262,6 +264,7 @@ func TestCopies_RehearsalVerdicts(t *testing.T) {
 }
 
 func TestCopies_RehearsalOfWordPress(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newRealStack(t, "blog", 1, "wordpress", "mariadb")
 	s.front = "wordpress"
 	blog := rehearsedProject{realStack: s, project: "blog"}

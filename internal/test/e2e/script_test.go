@@ -27,6 +27,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -38,9 +39,17 @@ func homeIn(dir string) map[string]string {
 	}
 }
 
-func TestScripts(t *testing.T)             { runScripts(t, "") }
-func TestScripts_WithBusybox(t *testing.T) { runScripts(t, "busybox") }
-func TestScripts_AsRoot(t *testing.T)      { runScripts(t, "root") }
+func TestScripts(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Namespaces, "busybox")
+	runScripts(t, "")
+}
+
+func TestScripts_WithBusybox(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Namespaces, "busybox")
+	runScripts(t, "busybox")
+}
+
+func TestScripts_AsRoot(t *testing.T) { runScripts(t, "root") }
 
 // needOfScript returns what a script needs beyond a user namespace.
 func needOfScript(file string) string {

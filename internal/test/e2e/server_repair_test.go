@@ -1,9 +1,14 @@
 package e2e_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
+)
 
 // TestSystemd_ServerRepair follows the manual after the loss of the ADMIN key, and then of the server with its settings.
 func TestSystemd_ServerRepair(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	n := newNode(t)
 	run := func(script string) string { return n.Run(t, "sh", "-exc", script) }
 	const setUp = "muster backup setup /mnt/backups/muster"

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -150,6 +151,7 @@ func (c *trio) register(what string, writers int, n int64, stop *atomic.Bool) {
 
 // TestServers_JoinUnderLoad lets servers join a long log under writers that must see no error, and replaces one.
 func TestServers_JoinUnderLoad(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	c := newTrio(t, "--election-timeout", fmt.Sprint(sized(4, 1), "s")) // a busy machine must not cause an election
 	c.api = c.client(0, client.Options{Timeout: time.Minute, Tries: 1})
 	var stop atomic.Bool

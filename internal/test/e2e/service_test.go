@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -133,6 +134,7 @@ func (v *serviceSite) now() string {
 
 // TestServices deploys web servers on two hosts of two kinds and lets happen to them what happens.
 func TestServices(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	v := newServiceSite(t)
 	run := func(name string, test func(*testing.T)) {
 		if t.Failed() {

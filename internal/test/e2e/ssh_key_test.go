@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestSSHKeys_KeepTheirOptions logs in to a real sshd as both users, after a real cloud-init has run.
 func TestSSHKeys_KeepTheirOptions(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh")
 	c := openCheckout(t)
 	archive, err := filepath.EvalSymlinks(debianLink)
 	check(t, err)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -141,6 +142,7 @@ func (s *realStack) liveThrough(file, page string, write func(text string) (read
 }
 
 func TestStack_Prometheus(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "metrics", "prometheus", "prometheus")
 	s.liveThrough("prometheus.yml", "/api/v1/status/config", func(string) func() {
 		query := fmt.Sprintf("/api/v1/query?query=max(timestamp(up)*up)>%.3f", float64(time.Now().UnixMilli())/1000)
@@ -156,6 +158,7 @@ func TestStack_Prometheus(t *testing.T) {
 }
 
 func TestStack_APIWithWorker(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "orders", "proxy", "nginx", "toolbox", "redis", "postgres")
 	s.liveThrough("compose.yaml", "/orders", func(text string) func() {
 		s.request("/orders", text, "queued")
@@ -164,6 +167,7 @@ func TestStack_APIWithWorker(t *testing.T) {
 }
 
 func TestStack_WordPress(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "blog", "wordpress", "wordpress", "mariadb")
 	s.request("/wp-admin/install.php?step=2", "weblog_title=Blog&user_name=ann&admin_email=ann@blog.example&"+
 		"admin_password="+appPassword+"&admin_password2="+appPassword, "Success!")

@@ -15,12 +15,14 @@ import (
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestTraffic has an nginx that resolves web once and retries nothing, and one session of PostgreSQL, in a closed
 // project on two hosts. Neither notices rollouts, reloads of the firewalls and upgrades of the agents.
 func TestTraffic(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newAppSite(t, 2)
 	s.mustCLI("image", "import", "postgres", postgresLayout(t))
 	s.mustCLI("image", "import", "nginx", frontLayout(t))

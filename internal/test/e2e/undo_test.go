@@ -3,11 +3,13 @@ package e2e_test
 import (
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // A migration renames a column and its release fails, as do a plain rollback and a second attempt.
 func TestCopies_UndoBringsTheSiteBack(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := startRealStack(t, "undo", "web", "toolbox", "postgres")
 	s.request("/", "", "tea")
 	host := s.host()

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -51,14 +52,45 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease) }
 
 // A cluster with one server may skip releases.
-func TestUpgrade_FromTenthRelease(t *testing.T)   { upgradeWithProject(t, tenthRelease) }
-func TestUpgrade_FromNinthRelease(t *testing.T)   { upgradeWithProject(t, ninthRelease) }
-func TestUpgrade_FromEighthRelease(t *testing.T)  { upgradeWithProject(t, eighthRelease) }
-func TestUpgrade_FromSeventhRelease(t *testing.T) { upgradeWithProject(t, seventhRelease) }
-func TestUpgrade_FromSixthRelease(t *testing.T)   { upgradeWithProject(t, sixthRelease) }
-func TestUpgrade_FromFifthRelease(t *testing.T)   { upgradeWithProject(t, fifthRelease) }
-func TestUpgrade_FromFourthRelease(t *testing.T)  { upgradeWithProject(t, fourthRelease) }
-func TestUpgrade_FromThirdRelease(t *testing.T)   { upgradeWithProject(t, thirdRelease) }
+func TestUpgrade_FromTenthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, tenthRelease)
+}
+
+func TestUpgrade_FromNinthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, ninthRelease)
+}
+
+func TestUpgrade_FromEighthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, eighthRelease)
+}
+
+func TestUpgrade_FromSeventhRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, seventhRelease)
+}
+
+func TestUpgrade_FromSixthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, sixthRelease)
+}
+
+func TestUpgrade_FromFifthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, fifthRelease)
+}
+
+func TestUpgrade_FromFourthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, fourthRelease)
+}
+
+func TestUpgrade_FromThirdRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, thirdRelease)
+}
 
 func upgradeWithProject(t *testing.T, release string) {
 	u := newUpgrade(t, release)
@@ -74,6 +106,7 @@ func upgradeWithProject(t *testing.T, release string) {
 }
 
 func TestUpgrade_FromSecondRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	u := newUpgrade(t, secondRelease)
 	checkApps := u.keepApps()
 	checkConnections := u.keepConnections()
@@ -84,6 +117,7 @@ func TestUpgrade_FromSecondRelease(t *testing.T) {
 
 // TestUpgrade_FromFirstRelease also makes the upgraded server the first of three.
 func TestUpgrade_FromFirstRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	u := newUpgrade(t, firstRelease)
 	u.pinBridges()
 	u.runUnderLoad(u.upgradeServer, u.upgradeAgents, func() { u.addServers("muster") }, u.loseFirstServer)
@@ -92,6 +126,7 @@ func TestUpgrade_FromFirstRelease(t *testing.T) {
 // TestUpgrade_ThreeServers upgrades three servers of the last release as the manual says: one machine at a time, and
 // the leader last. No app restarts, and no request to a forwarded port or to a domain with a password fails.
 func TestUpgrade_ThreeServers(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	u := newUpgrade(t, lastRelease)
 	checkApps := u.keepApps()
 	checkConnections := u.keepConnections()

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // unprivilegedShop has a check that passes only with the expected id of root on the node.
@@ -34,6 +36,7 @@ http { access_log /dev/stdout; server { listen 80; root /tmp; } }`
 
 // TestOCI_InAUserNamespace turns the user namespace of PostgreSQL and nginx on and off.
 func TestOCI_InAUserNamespace(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s, dir := newAppSite(t, 1, "--volume-backup-to", t.TempDir()), t.TempDir()
 	s.createKey()
 	write := func(name, text string) string {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -198,6 +199,7 @@ func TestBackups_APauseEndsWithoutTheAgent(t *testing.T) {
 // TestBackups_UnderSystemd pauses a replica that is a unit. It runs on while the server is away, although it is
 // exclusive.
 func TestBackups_UnderSystemd(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := &appSite{newHostServerFor(t, 2, append(shortLoss.flags(), "--volume-backup-to", t.TempDir())...)}
 	s.heavy = &heavyNode{node: newNode(t)}
 	t.Cleanup(s.close)
@@ -263,6 +265,7 @@ func TestBackups_ARemovedNodeJoinsAgain(t *testing.T) {
 // TestBackups_OfBusyVolumes backs up two volumes: one in which files come and go and that has a mount inside, and one
 // that is a file system.
 func TestBackups_OfBusyVolumes(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	volumes := s.light[0].state + "/volumes/"
 	for _, dir := range []string{"notes/wal", "disk"} {

@@ -3,10 +3,13 @@ package e2e_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestBackups_OfAFormerVolume gives the name of a volume to a new one, and then returns to the former data.
 func TestBackups_OfAFormerVolume(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	s.deployNotes("--backup-keep", "1", "--backup-keep-days", "0", "--backup-pause", "0s")
 	s.createKey()
@@ -32,6 +35,7 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 
 // TestBackups_AreReadWithoutRoom verifies a backup on a disk that is too small for a copy.
 func TestBackups_AreReadWithoutRoom(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1)
 	volumes := s.light[0].state + "/volumes"
 	command(t, "mkdir", "-p", volumes)

@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 // TestVolumes_MissingDisk takes the disk of a volume away, brings it back, replaces it, and loses it. The disk is a
 // ramfs, which has no extended attributes.
 func TestVolumes_MissingDisk(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 1, "--heartbeat-interval", "1s")
 	disk, place := t.TempDir(), filepath.Join(s.light[0].state, "volumes", "notes")
 	command(t, "mount", "-t", "ramfs", "none", disk)
@@ -77,6 +79,7 @@ func TestVolumes_MissingDisk(t *testing.T) {
 
 // TestVolumes_MovedWhileInUse mounts a copy over the volume of a running app, and later a blank disk in its place.
 func TestVolumes_MovedWhileInUse(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s := newBackupSite(t, 2, "--heartbeat-interval", "1s")
 	volumes, disk := filepath.Join(s.light[1].state, "volumes"), t.TempDir()
 	onNode := func(script string) { command(t, "sh", "-ec", script, volumes, disk) }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Select()
+	tier.Default(tier.CI, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{}))
 }
 

@@ -6,13 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/script"
-	"github.com/muster-cloud/muster/internal/test/tier"
 )
-
-func TestMain(m *testing.M) {
-	tier.Select()
-	m.Run()
-}
 
 func TestParse_ReadsWhatStringWrites(t *testing.T) {
 	const text = "+1.5s up shop bad-web; @undo:STOPPING reboot shop home; +0s check blog"

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // exemptMutations has the mutations that no script sends, by the reason.
@@ -34,6 +35,7 @@ func exemptMutations() map[string]string {
 }
 
 func TestMutations_AreGeneratedOrExempt(t *testing.T) {
+	tier.Require(t, tier.Quick)
 	var sent, exempt []string
 	for _, op := range allOperations() {
 		sent = append(sent, strings.Fields(op.mutations)...)

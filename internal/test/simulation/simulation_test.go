@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	flag.Bool(flagLog, false, "print the log of each seed, with the logs of servers and agents")
 	flag.Bool(flagStrict, false, "fail for known failures too")
 	flag.Duration(flagShrink, 30*time.Second, "the time to spend on shrinking a script that fails")
-	tier.Select()
+	tier.Default(tier.CI)
 	goleak.VerifyTestMain(m)
 }
 
@@ -59,6 +59,7 @@ func quickSeeds() []int { return []int{1, 4, 8} }
 
 // TestSimulation plays the quick seeds, or what the flags select.
 func TestSimulation(t *testing.T) {
+	tier.Require(t, tier.Quick)
 	if text := flagged[string](flagSteps); text != "" {
 		steps, err := script.Parse(text)
 		if err != nil {

@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/treetest"
 	"github.com/muster-cloud/muster/internal/volume/reflink"
 )
 
 func TestTreeConformance(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	xfs := t.TempDir()
 	smalldisk.MountXFS(t, xfs)
 	updateTwice := func(c *reflink.Copy) error { // as a backup does: before the pause, and in it

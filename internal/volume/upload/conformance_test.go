@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/image/archive"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/treetest"
 	"github.com/muster-cloud/muster/internal/volume/upload"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestTreeConformance_Directory(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			d, err := upload.Scan(from)
@@ -44,6 +46,7 @@ func TestTreeConformance_Directory(t *testing.T) {
 }
 
 func TestTreeConformance_Mount(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			m, err := upload.ScanMount(from)

@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/treetest"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 )
 
 func TestTreeConformance(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			s := newSite(t, "")

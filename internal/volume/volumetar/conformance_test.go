@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/treetest"
 	"github.com/muster-cloud/muster/internal/volume/volumetar"
 )
 
 func TestTreeConformance(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			var packed bytes.Buffer
@@ -29,6 +31,7 @@ func TestTreeConformance(t *testing.T) {
 
 // The upper directory of a real overlayfs hides the same files after its copy, also by way of GNU tar.
 func TestTreeConformance_DeletedFilesStayDeleted(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 32)
 	inOverlay := func(upper, script string) string {

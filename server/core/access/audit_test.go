@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/core/access"
 	"github.com/muster-cloud/muster/server/registry"
@@ -289,6 +290,7 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 
 // With KeepAudit of 24 hours, the server deletes an entry that is 25 hours old, and keeps one that is 13 hours old.
 func TestAudit_IsKeptByAge(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

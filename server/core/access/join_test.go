@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -386,6 +387,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 // After the record of a pruned node was deleted, its name stays taken, because the node still has its key. Forgetting
 // the name revokes that key and frees the name.
 func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/core/access"
 	"github.com/muster-cloud/muster/server/registry"
@@ -100,6 +101,7 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 // A key can have 100 sessions, and a further sign-in gets LIMIT until some have expired. Other keys are not affected,
 // and expired sessions later leave the list of keys.
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.InVirtualTimeWith(t, fixture.ForDays(registry.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		_, holder := createKey(t, w, "carol", model.Viewer)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -96,6 +97,7 @@ func TestLabels_LeaveTheChecksAlone(t *testing.T) {
 
 // Labels share the 32 MiB of annotations. A removed service frees its part, and keeps only its short labels.
 func TestLabels_CountTowardsTheLimitOfAnnotations(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -13,6 +14,7 @@ import (
 // A service that fails every other second is published at most five times, and then stays out of the feed with a
 // condition that says so. After minutes of good health, the entry returns and the condition ends.
 func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture.Feed{}

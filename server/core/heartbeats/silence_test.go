@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -14,6 +15,7 @@ import (
 // If each run of the server is shorter than its start-up grace, a dead node still becomes UNHEALTHY, and is not pruned.
 // Nodes that send a heartbeat in every second run stay HEALTHY.
 func TestLiveness_RestartsDoNotHideADeadNode(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		away, run time.Duration

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -41,6 +42,7 @@ func TestSeverity_AFailureAndItsRecoveryAreTwoEvents(t *testing.T) {
 // Whatever happens to a service, its last event has the severity that the query returns. That holds for a subscriber
 // who has followed all along, for a new one, and for one who resumes from an old cursor.
 func TestSeverity_SubscribersAgreeWithTheQuery(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
@@ -37,6 +38,7 @@ func wantFilledFor(s *healthtest.ExternalSite, span time.Duration, entries int) 
 }
 
 func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
+	tier.Require(t, tier.CI)
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		others := addOthers(s, 10*time.Second, 2, 3, 4, 5)
 		time.Sleep(7 * time.Second)

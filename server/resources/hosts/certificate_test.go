@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/hostcert"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -50,6 +51,7 @@ func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
 }
 
 func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, refusal := range map[string]error{"refused": errors.New("refused"), "interrupted": fixture.ErrHangs} {
 		t.Run(name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -163,6 +164,7 @@ func TestJudge_ARemovedDomainDoesNotReturnWithoutItsLogin(t *testing.T) {
 }
 
 func TestJudge_ARemovedAppGetsItsDomainBackWithItsLogin(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
 		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))

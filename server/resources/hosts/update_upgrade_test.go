@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -20,6 +21,7 @@ const (
 )
 
 func TestUpgrade_CompletesAnUpdateWhoseDomainWaits(t *testing.T) {
+	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web | shop.localhost login", "api"))
 		s.Acts["proxy"], s.Acts["api2"] = "sick", "sick"

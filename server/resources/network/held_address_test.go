@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/directory"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -77,6 +78,7 @@ func runBriefly(f *fixture.Cluster, t *testing.T, in model.DeployAppInput) (stri
 }
 
 func TestAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, retention := range []time.Duration{time.Hour, time.Second} {
 		fixture.WithShortRetention(t, retention, func(t *testing.T, f *fixture.Cluster, restart func()) {
@@ -155,6 +157,7 @@ func TestAddresses_AreNotUsedUpByALostNode(t *testing.T) {
 }
 
 func TestAppAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithShortRetention(t, time.Hour, func(t *testing.T, f *fixture.Cluster, _ func()) {
 		n := addWith(f, model.FeatureDirectoryReports)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -101,6 +102,7 @@ func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
 }
 
 func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := fixture.Setup{Dir: t.TempDir(), Opts: registry.Options{

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/appstate"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -163,6 +164,7 @@ func TestJudge_ARefusalNamesOnlyWhatTheKeyMaySee(t *testing.T) {
 }
 
 func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, upgraded := range map[string]string{"another volume": "db @pg17", "a renamed service": "postgres @pg17"} {
 		t.Run(name, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -27,6 +28,7 @@ func appWithMounts(text string) model.DeployAppInput {
 }
 
 func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"two paths":            {"db plain v:/a", "db plain v:/a v:/b", "v:/a KEPT, v:/b KEPT"},
@@ -59,6 +61,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 }
 
 func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 		var kept []string

@@ -6,11 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"new":                {"other plain", "db data v:/v", "v:/v NEW, db-1-data:/data NEW"},
@@ -170,6 +172,7 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 }
 
 func TestRefusal_OfAnotherProjectsVolumeNamesTheAppsOwn(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, more, want string }{
 		"of its image": {"b/db data", "", "--volume b.db-1-data:/data"},

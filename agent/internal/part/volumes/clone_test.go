@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/volumecopy"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/volume/volumedir"
 	"github.com/muster-cloud/muster/internal/volume/volumetar"
 	"github.com/muster-cloud/muster/model"
@@ -38,6 +39,7 @@ func mountSmallDisk(t *testing.T, inodes, files int) string {
 }
 
 func TestDiskReserve_LocalCopiesLeaveInodes(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	for name, c := range map[string]struct {
 		inodes, files int
 		isHeld        bool
@@ -62,6 +64,7 @@ func TestDiskReserve_LocalCopiesLeaveInodes(t *testing.T) {
 }
 
 func TestDiskReserve_CopiesEndWhenInodesRunLow(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	dir := mountSmallDisk(t, 1000, 990)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -78,6 +81,7 @@ func TestDiskReserve_CopiesEndWhenInodesRunLow(t *testing.T) {
 }
 
 func TestDiskReserve_TransfersLeaveInodes(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	const files = 600
 	from := mountSmallDisk(t, 0, files) + "/mail"
 	for name, transfer := range map[string]func(to string) error{

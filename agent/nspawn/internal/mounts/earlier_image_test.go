@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/seedmark"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const addedVolume = "shop.app-1-data"
@@ -41,6 +42,7 @@ func (n *node) wantMessage(part string) {
 }
 
 func TestResolve_TakesNoFileOfAnEarlierImageForData(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	for name, c := range map[string]struct{ seeded, script, want string }{
 		"in the owner's volume": {"rows", writtenToAdded, "shop.app-1-data:/data MOUNT_HIDDEN"},
 		"in the added volume":   {addedVolume, writtenToRows, "rows:/data"},
@@ -93,6 +95,7 @@ func TestResolve_ReportsNoCoveredFileOfAnEarlierImage(t *testing.T) {
 }
 
 func TestResolve_ReportsNoCoveredFileThatAnOlderAgentHasSeeded(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	n := newNode(t, linked+"mkdir -p data/files/up; : >data/files/up/README", "data:/data", "up:/app/data/files/up")
 	n.check(mounts.RecordOlder(n.machine.State, nil, nil))
 	n.seed("data", "files/up/README")
@@ -136,6 +139,7 @@ func TestResolve_LeavesThePositionOfAKeptVolume(t *testing.T) {
 }
 
 func TestResolve_RunsATestRestoreOnTheVolumeOfItsApp(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	const first, second = "muster-ac73e7-job-3-1", "muster-ac73e7-job-3-2"
 	for name, c := range map[string]struct{ position, script, want string }{
 		"the owner's":            {"back", "", first + ":/data"},

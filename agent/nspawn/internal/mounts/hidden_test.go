@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const (
@@ -41,6 +42,7 @@ func TestResolve_LeavesOutAHiddenMountOverFilesOfTheApp(t *testing.T) {
 }
 
 func TestResolve_NeedsAnOlderAgentToLeaveOutAMount(t *testing.T) {
+	tier.Require(t, tier.Quick, tier.Root)
 	const written = site + "echo mine >$V/www/up/b; "
 	start := func(t *testing.T, script string) *node { return newNode(t, script, "www:/www", "up:/app/up") }
 	t.Run("a new node", func(t *testing.T) {
@@ -80,12 +82,14 @@ func TestResolve_NeedsAnOlderAgentToLeaveOutAMount(t *testing.T) {
 }
 
 func TestResolve_LeavesOutTheMountsInAHiddenOne(t *testing.T) {
+	tier.Require(t, tier.Quick, tier.Root)
 	n := newNode(t, site+"mkdir $V/www/up/in; : >$V/www/up/in/b", "www:/www", "up:/app/up", "in:/app/up/in")
 	n.upgrade()
 	n.want(leftOut)
 }
 
 func TestResolve_AHiddenMountStaysOutOnAnotherNode(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	first := newNode(t, site+"echo mine >$V/www/up/b", "www:/www", "up:/app/up")
 	first.upgrade()
 	moved := newNode(t, site+"rm -r $V/www; cp -a "+first.machine.State+"/volumes/www $V/", "www:/www", "up:/app/up")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // life plays the history of an app with the mount rows:/app/data.
@@ -100,6 +101,7 @@ func (l *life) play(step string) {
 }
 
 func TestResolve_KeepsAnAppOnItsDataThroughItsLife(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	const (
 		onAdded  = "write:added upgrade:link1 "
 		both     = "write:rows write:added "

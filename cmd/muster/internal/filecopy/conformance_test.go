@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/filecopy"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/test/treetest"
 )
 
 func TestTreeConformance(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			source := filecopy.Source{Path: from, Name: "tree"}

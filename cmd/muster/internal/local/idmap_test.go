@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
 	"github.com/muster-cloud/muster/internal/sys/thread"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const nobody = 65534
@@ -21,6 +22,7 @@ const nobody = 65534
 // TestServers_OfADynamicUser finds a server whose files belong to nobody, and to the server in its own mounts: this is
 // how systemd 257 runs a unit with DynamicUser=. Only root can do that, and only root finds such a server.
 func TestServers_OfADynamicUser(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root)
 	if os.Geteuid() != 0 {
 		t.Fatal("this test mounts file systems: run it as root")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -97,6 +98,7 @@ func TestWithdraw_LeavesTheAnnouncementOfASuccessor(t *testing.T) {
 // TestServers_BelieveOnlyWhoLivesAndMay changes what was announced in each way that
 // must end it. The case that changes nothing is the control.
 func TestServers_BelieveOnlyWhoLivesAndMay(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot)
 	rewrite := func(change func(*local.Server)) func(*testing.T, string, string) {
 		return func(t *testing.T, path, _ string) {
 			t.Helper()
@@ -251,6 +253,7 @@ func TestAnnounce_LeavesTheLivingOfAnotherNetwork(t *testing.T) {
 }
 
 func TestHome(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot)
 	own, root := t.TempDir(), os.Geteuid() == 0
 	if root { // only root can change a directory's owner
 		gone := filepath.Join(own, "gone")

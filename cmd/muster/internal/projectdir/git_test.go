@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestRepository(t *testing.T) {
+	tier.Require(t, tier.Quick, "git")
 	dir := t.TempDir()
 	sh := func(script string) {
 		t.Helper()

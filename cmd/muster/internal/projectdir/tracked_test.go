@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestOnceTracked(t *testing.T) {
+	tier.Require(t, tier.Quick, "git")
 	dir := t.TempDir()
 	git := exec.Command("sh", "-ec", `commit() { git add -A; git -c user.name=u -c user.email=u@shop.test commit -m x; }
 		mkdir -p full/html/d plain; cd full; git init; touch html/d/page html/now-ignored; commit

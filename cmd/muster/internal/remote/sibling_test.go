@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const twoMachines = `Host prod
@@ -21,6 +22,7 @@ Port 2203
 
 // The real ssh says which settings it would use. Nothing connects.
 func TestTunnel_SharesALoginsSettingsWithItsSiblings(t *testing.T) {
+	tier.Require(t, tier.Quick, "ssh")
 	file := t.TempDir() + "/config"
 	if err := os.WriteFile(file, []byte(twoMachines), 0o600); err != nil {
 		t.Fatal(err)

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // The real ssh says which socket it would use. Nothing connects.
 func TestTunnel_SharesALoginOnlyForOneMachine(t *testing.T) {
+	tier.Require(t, tier.Quick, "ssh")
 	file := filepath.Join(t.TempDir(), "config")
 	socketOf := func(host, config string) string {
 		t.Helper()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const twoOfOneBuild = `services:
@@ -78,6 +79,7 @@ func (c *cluster) checkCosts(builder, exports string, calls func() string, chang
 }
 
 func TestBuild_SendsOnlyWhatTheServerLacks(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	buildah, err := exec.LookPath("buildah")

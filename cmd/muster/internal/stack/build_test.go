@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // useOwnStorage gives buildah an empty cache.
@@ -15,6 +16,7 @@ func (c *cluster) useOwnStorage() {
 }
 
 func TestBuild_GetsItsOwnArgumentsFromTheCache(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:
@@ -66,6 +68,7 @@ func TestDockerBuild_IsNotDeployedAgainAfterItsRejection(t *testing.T) {
 }
 
 func TestBuild_WithBuildah(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:

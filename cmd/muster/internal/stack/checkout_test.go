@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 const wait = " --wait --wait-timeout 1m"
@@ -41,6 +42,7 @@ func (c *cluster) sh(script string) {
 }
 
 func TestUp_FromASecondCheckout(t *testing.T) {
+	tier.Require(t, tier.CI, tier.ContainerRoot, "git")
 	c := newCluster(t, 1)
 	c.enter("shop", repository)
 	c.sh(`git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one

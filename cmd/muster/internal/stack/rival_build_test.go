@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // watchedOutput calls act when a write has the text.
@@ -24,6 +25,7 @@ func (w *watchedOutput) Write(p []byte) (int, error) {
 }
 
 func TestBuild_OfAnotherCheckoutIsNotDeployed(t *testing.T) {
+	tier.Require(t, tier.CI, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // withSites runs the commands "ROLE PROJECT ANSWER". A migrate ends at once, a web gives the status ANSWER, and a proxy
@@ -175,6 +176,7 @@ func (c *cluster) checkKeepsMigration(project string, lines ...string) {
 }
 
 func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {
+	tier.Require(t, tier.CI)
 	shared := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
 	var rows sync.WaitGroup // they mostly wait, and t.Parallel would run only one for each core
 	for k, s := range siteShapes() {
@@ -186,6 +188,7 @@ func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {
 }
 
 func TestVerdict_AFirstStartGetsItsDeadline(t *testing.T) {
+	tier.Require(t, tier.CI)
 	c := newCluster(t, 1)
 	c.enter("shop", `services: {web: {image: minimal, command: serve,
   x-muster: {stable_for: 0s, hosts: [{host: a.localhost, port: 1}]}}}`)

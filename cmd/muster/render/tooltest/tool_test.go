@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Select()
+	tier.Default(tier.CI, "nginx", "haproxy", "promtool")
 	goleak.VerifyTestMain(m)
 }
 

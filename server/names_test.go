@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -121,6 +122,7 @@ func (w *accessCluster) answer(caller, operation string) string {
 func mentions(text, id string) bool { return regexp.MustCompile(`\b` + id + `\b`).MatchString(text) }
 
 func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	schema, calls, w := apischema.Load(), namedCalls(), newAccessCluster(t)
 	for _, definition := range schema.Types {

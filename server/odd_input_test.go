@@ -18,6 +18,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // oddSeed determines the requests with odd input.
@@ -26,6 +27,7 @@ const oddSeed = 7
 // Whatever a caller sends is the caller's mistake, if it is one: never INTERNAL, and no
 // error in the log.
 func TestOddInput_IsNoFaultOfTheServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	log := &errorLog{}
 	w := newClusterThatLogs(t, log)
 	schema := apischema.Load()

@@ -16,11 +16,13 @@ import (
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/internal/test/compat/schema"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestAudit_SchemaChanges compares the rules of `make compat` with those of graphql-js, on
 // the schema with up to three changes at random places.
 func TestAudit_SchemaChanges(t *testing.T) {
+	tier.Require(t, tier.All, "node")
 	original, err := apischema.ReadText(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)

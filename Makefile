@@ -48,7 +48,7 @@ MEASURING := ^Test(Probes_|Growth_|Delivery_AllocatesLittle|Server_SixteenOfTheW
 # "ThreadSanitizer: CHECK failed" is a fault of Go's synctest (golang/go#78156),
 # which -cpu=1 avoids.
 RACE := -run=. -skip='$(MEASURING)' \
-	./agent ./agent/artifact ./agent/check ./agent/deploy ./agent/internal/ingress ./agent/internal/netd \
+	./agent ./agent/artifact ./agent/check ./agent/credentials ./agent/deploy ./agent/internal/ingress ./agent/internal/netd \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cmd/muster/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./server ./server/internal/quorum \
 	./server/{base,health,resources,core,platform,insight,registry,store}/... ./internal/auth

@@ -11,9 +11,9 @@ import (
 // ProjectOfChecks returns the project whose secrets the checks in an instance use. The id is empty for an external
 // service.
 func ProjectOfChecks(v View, id model.InstanceID) string {
-	v.Scope = state.Everything
-	if i := v.AnyInstance(id); i != nil {
-		project, _ := OwnerOf(v, i)
+	whole := v.Unrestricted()
+	if i := whole.AnyInstance(id); i != nil {
+		project, _ := OwnerOf(whole, i)
 		return project
 	}
 	return model.DefaultProject
@@ -24,13 +24,13 @@ func ProjectOfChecks(v View, id model.InstanceID) string {
 func CheckSecretOf(v View, s *model.Service, name string) (string, error) {
 	project := ProjectOfChecks(v, s.InstanceID)
 	key := state.SecretKey(project, name)
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	for _, mount := range s.Runtime.SecretMounts() {
-		if value := SecretValues.Get(v, mount.ID); value != nil && value.Secret == key {
-			return loadHeader(v, key, mount.ID)
+		if value := SecretValues.Get(whole, mount.ID); value != nil && value.Secret == key {
+			return loadHeader(whole, key, mount.ID)
 		}
 	}
-	return loadPresentHeader(v, key)
+	return loadPresentHeader(whole, key)
 }
 
 // RequireCheckSecrets returns NOT_FOUND if a project lacks a secret that checks name, and INVALID if no header can hold
@@ -48,11 +48,11 @@ func loadPresentHeader(v View, key string) (string, error) {
 	var secret struct { // package catalog has the whole type
 		ValueID string `json:"valueId"`
 	}
-	v.Scope = state.Everything
-	if row := state.Kind[any](model.KindSecret).Row(v, key); row != nil {
+	whole := v.Unrestricted()
+	if row := state.Kind[any](model.KindSecret).Row(whole, key); row != nil {
 		_ = json.Unmarshal([]byte(row.Body), &secret) // rows are checked when they are loaded
 	}
-	return loadHeader(v, key, secret.ValueID)
+	return loadHeader(whole, key, secret.ValueID)
 }
 
 func loadHeader(v View, key, valueID string) (string, error) {

@@ -12,8 +12,7 @@ import (
 const drillSetting = state.Kind[drill.Mark](model.KindSetting)
 
 func drillMark(v View) *drill.Mark {
-	v.Scope = state.Everything
-	return drillSetting.Get(v, drill.Key)
+	return drillSetting.Get(v.Unrestricted(), drill.Key)
 }
 
 // IsDrill reports whether the cluster was recovered for practice, whatever the scope of the view.

@@ -25,8 +25,7 @@ type ForwardingSetting struct {
 // StoredForwarding returns the setting, whatever the scope of the view. It is nil in an upgraded cluster, and in a new
 // one until its first machine joins.
 func StoredForwarding(v View) *ForwardingSetting {
-	v.Scope = state.Everything
-	return forwardingSetting.Get(v, forwardingKey)
+	return forwardingSetting.Get(v.Unrestricted(), forwardingKey)
 }
 
 // InheritsForwarding reports whether nodes forward everything although no ADMIN has chosen that.
@@ -52,13 +51,13 @@ func WriteForwarding(w *state.Writes, f *ForwardingSetting) error {
 
 // AwaitsForwarding reports whether the cluster is new: it has neither the setting nor a machine.
 func AwaitsForwarding(v View) bool {
-	v.Scope = state.Everything
-	for n := range v.Nodes() {
+	whole := v.Unrestricted()
+	for n := range whole.Nodes() {
 		if !IsSimulated(n) {
 			return false
 		}
 	}
-	return StoredForwarding(v) == nil
+	return StoredForwarding(whole) == nil
 }
 
 // BeginForwarding stores the default of new clusters if the node that registers is the first machine, and can apply it.

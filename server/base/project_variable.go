@@ -5,13 +5,11 @@ import (
 
 	"github.com/muster-cloud/muster/internal/compose/placeholder"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // VariableOf returns the project and the name of the variable that has or had a value, whatever the scope of the view.
 func VariableOf(v View, valueID string) (project, name string) {
-	v.Scope = state.Everything
-	project, name, _ = strings.Cut(ValueOrZero(SecretValues.Get(v, valueID)).Variable, "/")
+	project, name, _ = strings.Cut(ValueOrZero(SecretValues.Get(v.Unrestricted(), valueID)).Variable, "/")
 	return project, name
 }
 
@@ -22,16 +20,16 @@ func pinnedValues(v View, s *model.Service) model.Map {
 	if len(ids) == 0 {
 		return nil
 	}
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	values := model.Map{}
-	i := v.AnyInstance(s.InstanceID)
+	i := whole.AnyInstance(s.InstanceID)
 	if i == nil {
 		return values
 	}
-	owner, _ := OwnerOf(v, i)
+	owner, _ := OwnerOf(whole, i)
 	for _, id := range Sorted(ids) {
-		project, _ := VariableOf(v, id)
-		if value, found := LoadSecret(v, id); found && project == owner {
+		project, _ := VariableOf(whole, id)
+		if value, found := LoadSecret(whole, id); found && project == owner {
 			values[id] = string(value)
 		}
 	}

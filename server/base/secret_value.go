@@ -21,11 +21,11 @@ type SecretValue struct {
 
 // LoadSecret returns the value with an id, whatever the scope of the view.
 func LoadSecret(v View, id string) (value []byte, found bool) {
-	v.Scope = state.Everything
-	if is := SecretValues.Get(v, id); is == nil || is.Lost {
+	whole := v.Unrestricted()
+	if is := SecretValues.Get(whole, id); is == nil || is.Lost {
 		return nil, false
 	}
-	return SecretValues.Row(v, id).Sealed, true
+	return SecretValues.Row(whole, id).Sealed, true
 }
 
 // hiddenSecretBytes limits the work of HideOutput for each report of a node.

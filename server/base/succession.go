@@ -24,8 +24,7 @@ type Succession struct {
 
 // SuccessionOf returns the zero value if the cluster was never recovered.
 func SuccessionOf(v View) Succession {
-	v.Scope = state.Everything
-	if s := successionSetting.Get(v, successionKey); s != nil {
+	if s := successionSetting.Get(v.Unrestricted(), successionKey); s != nil {
 		return *s
 	}
 	return Succession{}

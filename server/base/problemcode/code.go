@@ -4,16 +4,6 @@ package problemcode
 const (
 	// NodeSilent: a node is UNHEALTHY, or PRUNED and not forgotten (critical unless it was drained).
 	NodeSilent = "NODE_SILENT"
-	// AppUnhealthy: an app lacks healthy replicas. It is critical if none serves, or if they keep crashing.
-	AppUnhealthy = "APP_UNHEALTHY"
-	// ReleaseFailed: the latest release of an app or project has failed. The next deployment ends this problem.
-	// For an app outside of a Compose project, so does a restart.
-	ReleaseFailed = "RELEASE_FAILED"
-	// VersionBroken: since an update, a front page or a domain of the project fails. The problem ends when that page or
-	// domain works again.
-	VersionBroken = "VERSION_BROKEN"
-	// RolloutPaused: the rollout of an app is paused.
-	RolloutPaused = "ROLLOUT_PAUSED"
 	// InstanceUnhealthy: an instance is FAILED or LOST (critical), PENDING, UNKNOWN or STUCK.
 	InstanceUnhealthy = "INSTANCE_UNHEALTHY"
 	// ServiceUnhealthy: a service outside of an app is unhealthy, or a service is STUCK.
@@ -30,14 +20,8 @@ const (
 	CheckWarning = "CHECK_WARNING"
 	// CheckSecretMissing: checks cannot run, because the secret of a header is missing or unusable.
 	CheckSecretMissing = "CHECK_SECRET_MISSING"
-	// JobFailing: a job's run has failed or was missed, or the job is paused because the clock was set back.
-	JobFailing = "JOB_FAILING"
 	// PullFailed: the pull of an image has failed in the last 10 minutes.
 	PullFailed = "IMAGE_PULL_FAILED"
-	// MigrationOverdue: a migration still runs after its deadline, and is left to finish.
-	MigrationOverdue = "MIGRATION_OVERDUE"
-	// SlowStart: a new image listens on no port after the default deadline, and may be migrating data.
-	SlowStart = "SLOW_START"
 	// SecretOutdated: an app runs with a secret's previous value, because the rollout of the new one failed or was
 	// rolled back; or a deployed service does, until it is restarted.
 	SecretOutdated = "SECRET_OUTDATED"
@@ -54,14 +38,6 @@ const (
 	MovedCopiesKept = "MOVED_COPIES_KEPT"
 	// ReplacedCopiesKept is the code of the notice that restores, imports or renewals have kept the previous volumes.
 	ReplacedCopiesKept = "REPLACED_COPIES_KEPT"
-	// FollowingFailed: three scheduled checks for automatic updates have failed in a row.
-	FollowingFailed = "FOLLOWING_FAILED"
-	// BackupsInherited is the code of the notice that backups from before a restore of the server take space, and never
-	// expire.
-	BackupsInherited = "BACKUPS_INHERITED"
-	// BackupsNotEncrypted is the code of the notice that the backups of `--backup-to` are plain, although nobody has
-	// chosen that with `--backup-plain`.
-	BackupsNotEncrypted = "BACKUPS_NOT_ENCRYPTED"
 	// ForwardingNotChosen: an upgraded cluster still has the forwarding mode `all`, and no ADMIN has chosen a mode. For
 	// the mode `open`, it is a notice.
 	ForwardingNotChosen = "FORWARDING_NOT_CHOSEN"

@@ -132,9 +132,8 @@ func walkRows[T any](v View, next func() *T, present func(View, *T) *model.Chang
 // WalkProblemsWith is WalkProblems for the problems whose subjects have the labels of a selector. The selector must not
 // be empty.
 func WalkProblemsWith(v View, selector model.Map, keep func(*Problem) bool) Walk {
-	scope := v.Scope
-	v.Scope = Everything // a key for some nodes could not walk the problems
-	subjects := WalkLabeled(v, selector)
+	whole := v.Unrestricted() // a key for some nodes could not walk the problems
+	subjects := WalkLabeled(whole, selector)
 	var found []*model.Change
 	return func() (*model.Change, bool) {
 		for len(found) == 0 && len(subjects) > 0 {
@@ -143,9 +142,9 @@ func WalkProblemsWith(v View, selector model.Map, keep func(*Problem) bool) Walk
 				subjects = subjects[1:]
 				continue
 			}
-			for key, problem := range Problems.Tagged(v, ofSubject.Is(subject.ObjectID)) {
-				if SeesProblem(v, scope, problem) && keep(problem) {
-					found = append(found, PresentObject(v, Problems.Row(v, key)))
+			for key, problem := range Problems.Tagged(whole, ofSubject.Is(subject.ObjectID)) {
+				if SeesProblem(whole, v.Scope, problem) && keep(problem) {
+					found = append(found, PresentObject(whole, Problems.Row(whole, key)))
 				}
 			}
 		}

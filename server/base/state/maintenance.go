@@ -70,8 +70,7 @@ func PutMaintenance(w *Writes, m *model.Maintenance, reason string) error {
 
 // Maintenance returns a maintenance, or nil. It ignores the scope.
 func Maintenance(v View, id model.MaintenanceID) *model.Maintenance {
-	v.Scope = Everything
-	return maintenances.Get(v, string(id))
+	return maintenances.Get(v.Unrestricted(), string(id))
 }
 
 // MaintenancesAfter walks the maintenances whose numbers are above that of an id, which may be empty. It ignores the
@@ -142,8 +141,7 @@ func oldMaintenanceOf(v View, s *model.Service) []*model.Maintenance {
 	switch {
 	case m.OfNode:
 		m.Target.NodeUID = NodeOfService(v, s)
-		v.Scope = Everything
-		if node := v.NodeByUID(m.Target.NodeUID); node != nil {
+		if node := v.Unrestricted().NodeByUID(m.Target.NodeUID); node != nil {
 			m.Target.NodeID = new(node.ID)
 		}
 	case m.SelectorText != "":

@@ -34,8 +34,7 @@ func (r *Area) overuseOn(v View, node *model.Node, allocation *state.Allocation)
 	if last, _ := stored.(overuse); last.allocation == allocation && last.usage == current.usage {
 		return last.mb
 	}
-	v.Scope = state.Everything
-	for instance := range v.InstancesOn(node.UID) {
+	for instance := range v.Unrestricted().InstancesOn(node.UID) {
 		if instance.Reserved {
 			current.mb += r.CountedMemory(instance) - instance.Reservation().MemoryMB
 		}

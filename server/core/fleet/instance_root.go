@@ -20,22 +20,23 @@ func addRoot(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 	if !in.Persistent && in.RootVolume == "" {
 		return nil
 	}
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	root := &model.InstanceRoot{Volume: cmp.Or(in.RootVolume, in.Name+rootSuffix), Fill: in.RootVolume == "", New: true}
-	if err := cmp.Or(checkRootSettings(in, root), checkFreeName(v, in.Name), checkRootVolume(v, root)); err != nil {
+	err := cmp.Or(checkRootSettings(in, root), checkFreeName(whole, in.Name), checkRootVolume(whole, root))
+	if err != nil {
 		return err
 	}
-	root.Identity = cmp.Or(volumes.ContinuedMachine(v, in.RootVolume, in.Name), volumes.NewMachine(in.Name)).ID
+	root.Identity = cmp.Or(volumes.ContinuedMachine(whole, in.RootVolume, in.Name), volumes.NewMachine(in.Name)).ID
 	i.Root = root
 	i.Volumes = slices.Insert(i.Volumes, 0, model.VolumeMount{Name: root.Volume, Path: "/"})
 	if !root.Fill {
 		i.BaseImage = ""
-		if err := remountVolumes(v, i, in.RemoveVolumes); err != nil {
+		if err := remountVolumes(whole, i, in.RemoveVolumes); err != nil {
 			return err
 		}
-		i.MismatchedMounts = volumes.MismatchedMounts(v, i)
+		i.MismatchedMounts = volumes.MismatchedMounts(whole, i)
 	}
-	return checkNoneLost(v, i)
+	return checkNoneLost(whole, i)
 }
 
 func checkRootSettings(in *model.LaunchInstanceInput, root *model.InstanceRoot) error {
@@ -129,35 +130,37 @@ func checkRootStart(v View, i *model.Instance) error {
 	if i.Root == nil {
 		return nil
 	}
-	v.Scope = state.Everything
-	if o := claims.Holder(v, claims.Start, claims.Instance(i)); o != nil {
+	whole := v.Unrestricted()
+	if o := claims.Holder(whole, claims.Start, claims.Instance(i)); o != nil {
 		return o.Refusal()
 	}
-	stager := claims.Holder(v, claims.Mount, claims.Instance(i))
+	stager := claims.Holder(whole, claims.Mount, claims.Instance(i))
 	for _, name := range volumes.NamesOf(i.Volumes) {
-		if stager != nil && volumes.AwaitsCreation(v, name) { // it could stay behind on this node
+		if stager != nil && volumes.AwaitsCreation(whole, name) { // it could stay behind on this node
 			return stager.Refusal()
 		}
-		if where := volumes.WhereLost(v, name); where != "" {
+		if where := volumes.WhereLost(whole, name); where != "" {
 			return model.Errorf(model.Conflict, "its volume %s %s. To continue from a backup, run muster instance "+
 				"recover %s", name, where, i.ID)
 		}
-		if home := v.NodeByUID(base.ValueOrZero(v.VolumeRecord(name)).Home); home != nil && home.UID != i.NodeUID {
+		home := whole.NodeByUID(base.ValueOrZero(whole.VolumeRecord(name)).Home)
+		if home != nil && home.UID != i.NodeUID {
 			return model.Errorf(model.Conflict,
 				"its volume %s is on node %s now: run muster instance move %s --to %[2]s",
 				name, home.ID, i.ID)
 		}
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil {
-		reason := volumes.WhyKeysStay(v, n, i)
+	if n := whole.NodeByUID(i.NodeUID); n != nil {
+		reason := volumes.WhyKeysStay(whole, n, i)
 		if state.IsDetached(i) {
-			reason = cmp.Or(reason, whyNoReturn(v, i, n), volumes.PendingRename(v, n, volumes.NamesOf(i.Volumes)))
+			renaming := volumes.PendingRename(whole, n, volumes.NamesOf(i.Volumes))
+			reason = cmp.Or(reason, whyNoReturn(whole, i, n), renaming)
 		}
 		if reason != "" {
 			return model.Errorf(model.Conflict, "node %s: %s", n.ID, reason)
 		}
 	}
-	return volumes.CheckExclusiveRoots(v, i)
+	return volumes.CheckExclusiveRoots(whole, i)
 }
 
 // checkNesting refuses nesting for an instance in which containers would not work, or would be root on the node.

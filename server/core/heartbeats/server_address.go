@@ -26,8 +26,7 @@ type reachedAddresses struct {
 func RowTypes() []state.RowType { return []state.RowType{addressSetting.RowType(addressKey)} }
 
 func storedAddresses(v View) []netip.AddrPort {
-	v.Scope = state.Everything
-	return base.ValueOrZero(addressSetting.Get(v, addressKey)).All
+	return base.ValueOrZero(addressSetting.Get(v.Unrestricted(), addressKey)).All
 }
 
 // NoteServerAddress records that an agent on another machine has connected to an address of the server. It does not

@@ -29,25 +29,24 @@ func (r *Area) observeSymptoms(v View) *observation {
 	if !v.Scope.SeesOwners() {
 		return &observation{}
 	}
-	scoped := v
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	observed := &observation{}
 	if r.past == nil {
-		observed.hasIngressReports = r.hosts.HasAllReports(v) // first, because a report may arrive meanwhile
+		observed.hasIngressReports = r.hosts.HasAllReports(whole) // first, because a report may arrive meanwhile
 		observed.all = slices.Concat(
-			r.catalog.FileSymptoms(v),
-			r.hosts.SettingSymptoms(v),
-			r.hosts.Symptoms(v),
-			external.Symptoms(v),
-			catalog.CheckSecretSymptoms(v),
-			traffic.ForwardingSymptoms(v),
-			fleet.UnconfinedNotices(v),
-			base.DrillSymptoms(v),
+			r.catalog.FileSymptoms(whole),
+			r.hosts.SettingSymptoms(whole),
+			r.hosts.Symptoms(whole),
+			external.Symptoms(whole),
+			catalog.CheckSecretSymptoms(whole),
+			traffic.ForwardingSymptoms(whole),
+			fleet.UnconfinedNotices(whole),
+			base.DrillSymptoms(whole),
 			r.StepSymptoms(),
 		)
 	}
-	observed.all = r.judge.Symptoms(v, observed.all)
-	return observed.visibleIn(scoped)
+	observed.all = r.judge.Symptoms(whole, observed.all)
+	return observed.visibleIn(v)
 }
 
 // visibleIn returns the symptoms that are in a view's scope.

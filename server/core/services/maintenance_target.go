@@ -117,8 +117,7 @@ func coveredToChange(
 		}
 		return scope.All() || service.External == nil && scope.SeesInstance(v, v.AnyInstance(service.InstanceID))
 	}
-	v.Scope = state.Everything
-	for service := range state.CoveredServices(v, maintenance.ID, "") {
+	for service := range state.CoveredServices(v.Unrestricted(), maintenance.ID, "") {
 		if mayChange(service) {
 			own = append(own, service)
 		} else {

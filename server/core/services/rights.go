@@ -68,14 +68,14 @@ func findServiceToChange(ctx context.Context, v View, given model.ServiceID) (*m
 // FindOwnLease returns a service that a REGISTRAR has registered. Its errors say nothing about names beyond that key's
 // scope.
 func FindOwnLease(v View, principal model.Principal, given model.ServiceID) (*model.Service, error) {
-	v.Scope = state.Everything
-	service := v.Service(given)
+	whole := v.Unrestricted()
+	service := whole.Service(given)
 	if service == nil {
-		id, err := base.ResolveExternal(v, given, principal.Key)
+		id, err := base.ResolveExternal(whole, given, principal.Key)
 		if err != nil {
 			return nil, err
 		}
-		service = v.Service(id)
+		service = whole.Service(id)
 	}
 	isOwn := service != nil && service.External != nil && service.External.Registrar == principal.Key
 	name, _, _ := strings.Cut(string(given), "@")

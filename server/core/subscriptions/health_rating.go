@@ -68,33 +68,33 @@ func (h healthDeriver) rateChange(change *model.Change) *model.Change {
 // presentUnlessOutdated returns the present record of a changed instance or service. It returns nil if that record has
 // another rating by now, or if the node has fallen silent after the change.
 func presentUnlessOutdated(v View, change *model.Change) *model.Change {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	present := change
 	switch change.Kind {
 	case model.KindInstance:
-		instance := v.AnyInstance(change.Instance.ID)
+		instance := whole.AnyInstance(change.Instance.ID)
 		if instance == nil {
 			return nil
 		}
 		if instance.Revision != change.Revision {
-			present = state.PresentInstance(v, instance)
+			present = state.PresentInstance(whole, instance)
 		}
 	case model.KindService:
-		service := v.Service(change.Service.ID)
+		service := whole.Service(change.Service.ID)
 		if service == nil {
 			return nil
 		}
 		if service.Revision != change.Revision {
-			present = state.PresentService(v, service)
+			present = state.PresentService(whole, service)
 		}
 	default:
 		return nil
 	}
-	node := v.NodeByUID(state.NodeOf(explain.InstanceOf(v, present)))
+	node := whole.NodeByUID(state.NodeOf(explain.InstanceOf(whole, present)))
 	if isSilent(node) && node.StatusSince.After(change.At) {
 		return nil
 	}
-	if present != change && explain.RecordRating(v, present) != explain.RecordRating(v, change) {
+	if present != change && explain.RecordRating(whole, present) != explain.RecordRating(whole, change) {
 		return nil
 	}
 	return present

@@ -96,8 +96,7 @@ func describeMissing(n *model.Node, c model.NodeCondition) string {
 // hasWholeIngress reports whether the ingress of some node has both of its ports.
 func (e Explainer) hasWholeIngress() bool {
 	v := e.View
-	v.Scope = state.Everything
-	for n := range v.LiveNodes() {
+	for n := range v.Unrestricted().LiveNodes() {
 		_, https := n.IngressPorts()
 		takesPart := https != 0 && n.Status == model.Healthy && n.Labels[model.IngressLabel] != model.IngressOff
 		if takesPart && !n.HasCondition(model.IngressPortInUse, "") {

@@ -31,9 +31,9 @@ func ReportsOutage(v state.View, service *model.Service) bool {
 // hasWorkedSince reports whether an entry leads to something that works, and neither has changed from a revision on.
 // Manual and foreign entries have no checks, and always work.
 func hasWorkedSince(v state.View, entry *model.Entry, revision int64) bool {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	works := func(owner string) bool {
-		service := v.Service(model.ServiceID(owner))
+		service := whole.Service(model.ServiceID(owner))
 		return owner == model.ManualOwner || service != nil && service.Health == model.HealthOK && service.Revision < revision
 	}
 	return entry.Revision < revision && (len(entry.Owners) == 0 || slices.ContainsFunc(entry.Owners, works))
@@ -42,20 +42,20 @@ func hasWorkedSince(v state.View, entry *model.Entry, revision int64) bool {
 // OutageReporters returns the other services for which a change of a service or an entry may alter ReportsOutage. It
 // reads the present state, which may be newer than the change, and includes a service when in doubt.
 func OutageReporters(v state.View, change *model.Change) (services []*model.Service) {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	add := func(service *model.Service) {
 		if service != nil && string(service.ID) != change.ObjectID && !slices.Contains(services, service) {
 			services = append(services, service)
 		}
 	}
 	for _, name := range namesConcernedBy(change) {
-		first := state.FirstFailedService(v, name, model.SeverityWarning)
-		if first == nil || isServedSince(v, name, change.Revision) || isCoveredByOtherChange(v, change) {
+		first := state.FirstFailedService(whole, name, model.SeverityWarning)
+		if first == nil || isServedSince(whole, name, change.Revision) || isCoveredByOtherChange(whole, change) {
 			continue
 		}
 		add(first)
 		if mayReplaceReporter(change) {
-			add(state.NextFailedService(v, name, model.SeverityWarning, change.Service.ID))
+			add(state.NextFailedService(whole, name, model.SeverityWarning, change.Service.ID))
 		}
 	}
 	return services

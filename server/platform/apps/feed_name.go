@@ -16,8 +16,7 @@ func sharedNameWarnings(v View, release *model.Release) (warnings []model.Warnin
 	for _, spec := range release.Spec.RegisterWhenStable {
 		published[directory.FeedName(spec.Cluster, cmp.Or(spec.Service, release.Spec.Name))] = true
 	}
-	v.Scope = state.Everything
-	for service := range state.ExternalServices(v) {
+	for service := range state.ExternalServices(v.Unrestricted()) {
 		bothChoseIt := release.Settings.RegisterWhenStable != nil && !state.HasDefaultEntries(service)
 		for _, spec := range service.RegisterWhenStable {
 			name := directory.FeedName(spec.Cluster, cmp.Or(spec.Service, service.Name))

@@ -52,9 +52,8 @@ func membersOf(v View, project string) []*model.App {
 
 // mountingApps returns the apps whose current or target release mounts one of some volumes.
 func mountingApps(v View, names []string) (apps []*model.App) {
-	v.Scope = state.Everything
 	for _, name := range names {
-		for u := range state.UsersOf(v, state.Volume, name) {
+		for u := range state.UsersOf(v.Unrestricted(), state.Volume, name) {
 			if u.Kind == appstate.AppUser && !slices.Contains(apps, appstate.UserOf(u).App) {
 				apps = append(apps, appstate.UserOf(u).App)
 			}
@@ -65,8 +64,8 @@ func mountingApps(v View, names []string) (apps []*model.App) {
 
 // On returns the operations that hold an app or its volumes, apart from rollouts and migrations.
 func On(v View, a *model.App) []*claims.Operation {
-	v.Scope = state.Everything
-	return claims.Holding(v, Apps(a).And(claims.Volumes(volumesOf(v, a)...)))
+	whole := v.Unrestricted()
+	return claims.Holding(whole, Apps(a).And(claims.Volumes(volumesOf(whole, a)...)))
 }
 
 func volumesOf(v View, a *model.App) (names []string) {
@@ -119,11 +118,11 @@ func StartHolder(v View, a *model.App, i *model.Instance) *claims.Operation {
 
 // MigrationHolder returns a backup that could get half of the changes of a migration that an app starts now, or nil.
 func MigrationHolder(v View, a *model.App) *claims.Operation {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	if a.Member == nil {
-		return claims.Holder(v, claims.Migrate, claims.Volumes(volumesOf(v, a)...))
+		return claims.Holder(whole, claims.Migrate, claims.Volumes(volumesOf(whole, a)...))
 	}
-	return claims.Holder(v, claims.Migrate, claims.Volumes(projectVolumes(v, a.Project)...))
+	return claims.Holder(whole, claims.Migrate, claims.Volumes(projectVolumes(whole, a.Project)...))
 }
 
 // IsReplicaName reports whether a replica of an app could have a name.
@@ -134,6 +133,6 @@ func IsReplicaName(a *model.App, name string) bool {
 
 // List is claims.List with the volumes of the project's apps.
 func List(v View, project string) []*claims.Operation {
-	v.Scope = state.Everything
-	return claims.List(v, project, projectVolumes(v, project))
+	whole := v.Unrestricted()
+	return claims.List(whole, project, projectVolumes(whole, project))
 }

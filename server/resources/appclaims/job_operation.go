@@ -169,16 +169,16 @@ func holdStopped(o *claims.Operation, apps []*model.App) {
 // StoppedApps returns the apps of which a restore in place stops all replicas: those that mount its volumes, and the
 // apps that depend on them. If each of several replicas has its own volume, only that replica stops.
 func StoppedApps(v View, j *model.VolumeJob) []*model.App {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	names := ReplacedNames(j)
 	isRestored := func(m model.VolumeMount) bool { return slices.Contains(names, m.Name) }
-	apps := slices.DeleteFunc(mountingApps(v, names), func(a *model.App) bool {
-		release := appstate.Release(v, a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease))
+	apps := slices.DeleteFunc(mountingApps(whole, names), func(a *model.App) bool {
+		release := appstate.Release(whole, a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease))
 		return a.Replicas > 1 && !slices.ContainsFunc(release.Spec.Volumes, isRestored)
 	})
 	for k := 0; k < len(apps); k++ {
 		isNeeded := func(d model.Dependency) bool { return strings.EqualFold(d.App, apps[k].Name) }
-		for _, other := range membersOf(v, apps[k].Project) {
+		for _, other := range membersOf(whole, apps[k].Project) {
 			if slices.ContainsFunc(other.Member.DependsOn, isNeeded) && !slices.Contains(apps, other) {
 				apps = append(apps, other)
 			}

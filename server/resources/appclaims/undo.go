@@ -13,8 +13,7 @@ import (
 )
 
 func appliedOf(v View, project string) model.AppliedProject {
-	v.Scope = state.Everything
-	return base.ValueOrZero(base.ValueOrZero(state.Projects.Get(v, strings.ToLower(project))).Applied)
+	return base.ValueOrZero(base.ValueOrZero(state.Projects.Get(v.Unrestricted(), strings.ToLower(project))).Applied)
 }
 
 // PendingUndoPoint returns the backup for which the rollouts of a project wait, or nil.

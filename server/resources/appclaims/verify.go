@@ -14,9 +14,8 @@ func Verifier(v View) state.Verifier {
 		return nil
 	}
 	return func(before, after View, changes []*model.Change) error {
-		before.Scope, after.Scope = state.Everything, state.Everything
 		for _, c := range changes {
-			if err := verifyChange(before, after, c); err != nil {
+			if err := verifyChange(before.Unrestricted(), after.Unrestricted(), c); err != nil {
 				return err
 			}
 		}

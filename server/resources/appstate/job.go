@@ -77,11 +77,11 @@ func RunIn(v View, i *model.Instance) *Run {
 	if !isRun {
 		return nil
 	}
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	number, _ := strconv.Atoi(digits)
 	project := i.AppPath[:strings.Index(i.AppPath, "/")+1]
-	run := Runs.Get(v, RunKey(project+job, number))
-	if run == nil || cmp.Or(v.Service(run.ServiceID), &model.Service{}).InstanceID != i.ID {
+	run := Runs.Get(whole, RunKey(project+job, number))
+	if run == nil || cmp.Or(whole.Service(run.ServiceID), &model.Service{}).InstanceID != i.ID {
 		return nil
 	}
 	return run

@@ -13,8 +13,7 @@ const Copies = state.Kind[model.ProjectCopy](model.KindProjectCopy)
 
 // CopyNamed returns the copy that a project is, or nil, whatever the scope of the view.
 func CopyNamed(v View, project string) *model.ProjectCopy {
-	v.Scope = state.Everything
-	return Copies.Get(v, strings.ToLower(project))
+	return Copies.Get(v.Unrestricted(), strings.ToLower(project))
 }
 
 // HasCopies reports whether the view has a copy.

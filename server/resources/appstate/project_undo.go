@@ -45,9 +45,9 @@ func pinnedNames(applied *model.AppliedProject) (names []string) {
 // UndoPoints walks the undo points of the projects that have one with a volume or the id of a secret's value. The name
 // PendingPoint selects those with a backup in progress.
 func UndoPoints(v View, name string) iter.Seq[model.UndoPoint] {
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	return func(yield func(model.UndoPoint) bool) {
-		for _, p := range state.Projects.Tagged(v, PinsForUndo.Is(name)) {
+		for _, p := range state.Projects.Tagged(whole, PinsForUndo.Is(name)) {
 			for _, point := range pinningPoints(p.Applied) {
 				if !yield(point) {
 					return

@@ -34,8 +34,7 @@ func HasFailedWithData(v View, release *model.Release) bool {
 	if release == nil {
 		return false
 	}
-	v.Scope = state.Everything
-	recorded := failuresWithData.Get(v, failureWithDataKey(release.AppID))
+	recorded := failuresWithData.Get(v.Unrestricted(), failureWithDataKey(release.AppID))
 	return recorded != nil && recorded.Release == release.Number
 }
 

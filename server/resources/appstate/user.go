@@ -151,8 +151,7 @@ func usesOfReleases(v View, before, after *model.App) (all []*state.Uses) {
 // presentRow returns the row that has replaced one, whatever the scope.
 func presentRow(v View, id string) *model.Object {
 	kind, key, _ := strings.Cut(id, ":")
-	v.Scope = state.Everything
-	return state.Kind[any](strings.ToUpper(kind)).Row(v, key)
+	return state.Kind[any](strings.ToUpper(kind)).Row(v.Unrestricted(), key)
 }
 
 func jobUses(row *model.Object) *state.Uses {

@@ -24,8 +24,7 @@ type formerHostList struct {
 func formerKey(project string) string { return "former-hosts/" + strings.ToLower(project) }
 
 func formerHostsOf(v View, project string) []*model.Host {
-	v.Scope = state.Everything
-	return base.ValueOrZero(formerHosts.Get(v, formerKey(project))).Hosts
+	return base.ValueOrZero(formerHosts.Get(v.Unrestricted(), formerKey(project))).Hosts
 }
 
 func isRestricted(h *model.Host) bool {
@@ -107,19 +106,18 @@ func isDropped(v View, h *model.Host) bool {
 	if isLive(v, h) || isOfInstance(h) {
 		return false
 	}
-	v.Scope = state.Everything
-	if a := appstate.App(v, h.AppID); a != nil && a.Member == nil {
+	whole := v.Unrestricted()
+	if a := appstate.App(whole, h.AppID); a != nil && a.Member == nil {
 		return true
 	}
-	applied := base.ValueOrZero(base.Projects.Get(v, strings.ToLower(projectOf(h)))).Applied
+	applied := base.ValueOrZero(base.Projects.Get(whole, strings.ToLower(projectOf(h)))).Applied
 	return applied == nil || applied.Status != model.ProjectRemoving && applied.Status != model.ProjectRemoved
 }
 
 // droppedInputs returns the settings of the dropped hosts of a project, by key.
 func droppedInputs(v View, project string) map[string]model.HostInput {
-	v.Scope = state.Everything
 	all := map[string]model.HostInput{}
-	maps.Copy(all, unseal[map[string]model.HostInput](formerHosts.Row(v, formerKey(project))))
+	maps.Copy(all, unseal[map[string]model.HostInput](formerHosts.Row(v.Unrestricted(), formerKey(project))))
 	return all
 }
 

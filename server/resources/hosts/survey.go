@@ -40,7 +40,7 @@ type survey struct {
 
 func (r *Area) newSurvey(v View) *survey {
 	if v.Scope.Project() != "" { // the status of its hosts depends on certificates, which it does not see
-		v.Scope = state.Everything
+		return r.newSurvey(v.Unrestricted())
 	}
 	s := &survey{Area: r, stock: newStock(v, r.now()), outages: r.feed.listOutages(v, r.now())}
 	s.edition, _ = r.feed.current()

@@ -54,21 +54,21 @@ func updateKey(project string) string { return "updates/" + strings.ToLower(proj
 
 // updatesIn returns the updates of a project without their passwords. The result is shared.
 func updatesIn(v View, project string) []pendingUpdate {
-	v.Scope = state.Everything
-	if earlier := convertDeferred(v, project); earlier != nil {
+	whole := v.Unrestricted()
+	if earlier := convertDeferred(whole, project); earlier != nil {
 		return earlier
 	}
-	return base.ValueOrZero(pendingUpdates.Get(v, updateKey(project))).Updates
+	return base.ValueOrZero(pendingUpdates.Get(whole, updateKey(project))).Updates
 }
 
 // loadUpdates returns a copy of the updates of a project, with their passwords.
 func loadUpdates(v View, project string) []pendingUpdate {
-	v.Scope = state.Everything
-	if earlier := convertDeferred(v, project); earlier != nil {
+	whole := v.Unrestricted()
+	if earlier := convertDeferred(whole, project); earlier != nil {
 		return earlier
 	}
-	all := slices.Clone(updatesIn(v, project))
-	for k, secrets := range unseal[[]updateSecrets](pendingUpdates.Row(v, updateKey(project))) {
+	all := slices.Clone(updatesIn(whole, project))
+	for k, secrets := range unseal[[]updateSecrets](pendingUpdates.Row(whole, updateKey(project))) {
 		u := &all[k]
 		u.secrets, u.Plan.Changes = secrets, maps.Clone(u.Plan.Changes)
 		for key, c := range u.Plan.Changes {
@@ -82,12 +82,12 @@ func loadUpdates(v View, project string) []pendingUpdate {
 // storeUpdates replaces the updates of a project by those that are not over. It writes nothing if they are the same.
 func storeUpdates(v View, w *Writes, project string, all []pendingUpdate) error {
 	const reason = "the steps that wait for an update have changed"
-	v.Scope = state.Everything
-	deferredHosts.Delete(v, w, deferredKey(project), reason)
+	whole := v.Unrestricted()
+	deferredHosts.Delete(whole, w, deferredKey(project), reason)
 	record, key := &updateRecord{}, updateKey(project)
 	var secrets []updateSecrets
 	for _, u := range all {
-		if u.isOver(v, project) {
+		if u.isOver(whole, project) {
 			continue
 		}
 		own := updateSecrets{Passwords: map[string]map[string]string{}, Left: map[string]string{}}
@@ -97,10 +97,10 @@ func storeUpdates(v View, w *Writes, project string, all []pendingUpdate) error 
 		record.Updates, secrets = append(record.Updates, u), append(secrets, own)
 	}
 	if record.Updates == nil {
-		pendingUpdates.Delete(v, w, key, reason)
+		pendingUpdates.Delete(whole, w, key, reason)
 		return nil
 	}
-	row := pendingUpdates.Row(v, key)
+	row := pendingUpdates.Row(whole, key)
 	if row != nil && row.Body == string(seal(record)) && bytes.Equal(row.Sealed, seal(secrets)) {
 		return nil
 	}

@@ -25,8 +25,7 @@ func useBy(i *model.Instance) *formerUse {
 
 // storedUse returns the use of an address by instances whose records are deleted, or nil.
 func storedUse(v View, addr string) *formerUse {
-	v.Scope = state.Everything
-	if freed := freedAddresses.Get(v, addr); freed != nil {
+	if freed := freedAddresses.Get(v.Unrestricted(), addr); freed != nil {
 		return freed.Instances
 	}
 	return nil

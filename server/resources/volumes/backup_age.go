@@ -48,9 +48,8 @@ type FailureTimes map[string]time.Time
 
 // FailureTimesOf reads them, whatever the scope of the view.
 func FailureTimesOf(v View, code model.ConditionName) FailureTimes {
-	v.Scope = state.Everything
 	times := FailureTimes{}
-	for _, p := range state.Problems.From(v, "") {
+	for _, p := range state.Problems.From(v.Unrestricted(), "") {
 		if p.Code == string(code) {
 			times[p.Subject] = p.Since
 		}

@@ -38,8 +38,7 @@ func MachineOf(v View, i *model.Instance) model.MachineIdentity {
 
 // OwningMachine returns the persistent instance that owns a volume, or the zero value. It ignores the scope.
 func OwningMachine(v View, name string) model.MachineIdentity {
-	v.Scope = state.Everything
-	return state.OwningMachine(v.VolumeRecord(name))
+	return state.OwningMachine(v.Unrestricted().VolumeRecord(name))
 }
 
 // OwnedBy returns the existing volumes that belong to a persistent instance, sorted.

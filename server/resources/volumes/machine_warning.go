@@ -33,14 +33,14 @@ func PlanMounts(v View, in model.PlanMountsInput) ([]model.Warning, error) {
 // new instance states the condition.
 func plannedTakeoverWarning(v View, in model.PlanMountsInput, name string, m model.VolumeMount) model.Warning {
 	warning := takeoverWarning(v, name, OwningMachine(v, m.Name), m.Name)
-	v.Scope = state.Everything
-	record := v.VolumeRecord(m.Name)
-	withoutKeys := &model.Instance{Root: &model.InstanceRoot{Volume: in.RootVolume, Fill: !Exists(v, in.RootVolume)}}
-	switch i := plannedInstance(v, in); {
-	case i != nil && keepsKeys(v, record, i):
+	whole := v.Unrestricted()
+	record := whole.VolumeRecord(m.Name)
+	withoutKeys := &model.Instance{Root: &model.InstanceRoot{Volume: in.RootVolume, Fill: !Exists(whole, in.RootVolume)}}
+	switch i := plannedInstance(whole, in); {
+	case i != nil && keepsKeys(whole, record, i):
 	case i != nil:
 		addKeyChange(&warning, i, m.Path)
-	case hasRootOf(v, withoutKeys, holderAtTakeover(record)):
+	case hasRootOf(whole, withoutKeys, holderAtTakeover(record)):
 		warning.Message += ". If it has other ssh keys, they replace those in the volume"
 	default:
 		addPlannedKeyChange(&warning, name, m.Path)

@@ -44,8 +44,7 @@ type Damage struct {
 
 // PlaceHealthOf returns the setting, whatever the scope of the view. Its lists must not be changed.
 func PlaceHealthOf(v View) PlaceHealth {
-	v.Scope = state.Everything
-	return base.ValueOrZero(healthSetting.Get(v, healthKey))
+	return base.ValueOrZero(healthSetting.Get(v.Unrestricted(), healthKey))
 }
 
 // IsPlaceHealth reports whether a stored object is that setting.

@@ -19,13 +19,13 @@ func takesOver(v View, self model.MachineIdentity, m model.VolumeMount) bool {
 	if v.Scope.Project() != "" || !isOnVisibleNode(v, m.Name) {
 		return false
 	}
-	v.Scope = state.Everything
-	owner := OwningMachine(v, m.Name)
-	if owner.ID == "" || owner == self || IsRoot(v, m.Name) || len(ClaimantsOf(v, m.Name)) > 0 {
+	whole := v.Unrestricted()
+	owner := OwningMachine(whole, m.Name)
+	if owner.ID == "" || owner == self || IsRoot(whole, m.Name) || len(ClaimantsOf(whole, m.Name)) > 0 {
 		return false
 	}
-	for user := range state.InstancesWith(v, m.Name) {
-		if IsMounted(user, m.Name) && MachineOf(v, user) != self {
+	for user := range state.InstancesWith(whole, m.Name) {
+		if IsMounted(user, m.Name) && MachineOf(whole, user) != self {
 			return false
 		}
 	}
@@ -42,11 +42,11 @@ func ToTakeOver(v View, i *model.Instance, named []model.VolumeMount) []string {
 // keys of another instance in one.
 func TakeOver(v View, w *Writes, i *model.Instance, named []model.VolumeMount, now time.Time) error {
 	names := ToTakeOver(v, i, named)
-	v.Scope = state.Everything
+	whole := v.Unrestricted()
 	for _, name := range names {
-		record := withNewOwner(v, v.VolumeRecord(name), i, state.Stamp(now))
+		record := withNewOwner(whole, whole.VolumeRecord(name), i, state.Stamp(now))
 		needsOtherKeys := keyHolder(record) != record.Machine
-		if n := v.NodeByUID(i.NodeUID); n != nil && needsOtherKeys {
+		if n := whole.NodeByUID(i.NodeUID); n != nil && needsOtherKeys {
 			if lack := whyAgentKeepsKeys(n, i); lack != "" {
 				return model.Errorf(model.Conflict, "node %s: %s", n.ID, describeStayingKeys(name, lack))
 			}
@@ -93,8 +93,7 @@ func withNewOwner(v View, record *model.VolumeRecord, i *model.Instance, now tim
 
 // TakeoverOf returns the last change of a volume's owner, or the zero value.
 func TakeoverOf(v View, name string) model.VolumeTakeover {
-	v.Scope = state.Everything
-	return base.ValueOrZero(v.VolumeRecord(name)).Origin.Takeover
+	return base.ValueOrZero(v.Unrestricted().VolumeRecord(name)).Origin.Takeover
 }
 
 // PredatesTakeover reports whether a backup of a volume is from before its owner took it over. backup may be nil.

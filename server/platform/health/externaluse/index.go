@@ -25,8 +25,7 @@ type Index struct {
 
 // NewIndex returns the index of a view.
 func NewIndex(v state.View) *Index {
-	v.Scope = state.Everything
-	return &Index{view: v}
+	return &Index{view: v.Unrestricted()}
 }
 
 func (x *Index) load() {

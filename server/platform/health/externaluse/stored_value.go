@@ -22,12 +22,11 @@ func withStoredValues(v state.View, owner string, env model.Map) (filled model.M
 	if len(ids) == 0 {
 		return env, false
 	}
-	v.Scope = state.Everything
 	values := map[string]string{}
 	for _, id := range ids {
 		values[id] = ""
 		var stored storedValue
-		row := state.Kind[storedValue](model.KindSecretValue).Row(v, id)
+		row := state.Kind[storedValue](model.KindSecretValue).Row(v.Unrestricted(), id)
 		if row == nil || json.Unmarshal([]byte(row.Body), &stored) != nil || stored.Lost {
 			continue
 		}

@@ -1,4 +1,4 @@
-package subscriptions_test
+package insight_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/fixture/watchtest"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -31,7 +32,7 @@ func TestWatch_EachFieldOfAFilterHasSamplesOrIsRefused(t *testing.T) {
 			}
 			// A subscription with this field is refused, and the error names the field.
 			bySeverity := filterType.parse(t, `{"severity": ["OK"]}`)
-			_, err := subscription{server: server, caller: fixture.Ctx, filter: bySeverity}.startScan()
+			_, err := watchtest.Subscription{Server: server.Server, Caller: fixture.Ctx, Filter: bySeverity}.StartScan()
 			fixture.WantField(t, err, "severity")
 		}
 		slices.Sort(wantSampled)

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// An agent that cannot write agent.json still registers and sends heartbeats, and writes the file once it can.
 func TestAgent_GoesOnWhenItsDiskIsFull(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -39,6 +40,7 @@ func TestAgent_GoesOnWhenItsDiskIsFull(t *testing.T) {
 	})
 }
 
+// A second agent on the same state directory exits with a conflict, but another can start once the first has stopped.
 func TestAgent_OneAStateDirectory(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -55,6 +57,7 @@ func TestAgent_OneAStateDirectory(t *testing.T) {
 	})
 }
 
+// If agent.json is damaged and has no copy, the agent exits without registering and names the file and the fix.
 func TestAgent_RefusesAnIdentityThatCannotBeRead(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		if err := os.WriteFile(filepath.Join(w.dir, "agent.json"), []byte("{"), 0o600); err != nil {
@@ -69,6 +72,7 @@ func TestAgent_RefusesAnIdentityThatCannotBeRead(t *testing.T) {
 	})
 }
 
+// Without a driver, a registry or a state directory, New returns an error that names the missing option.
 func TestNew_SaysWhatIsMissing(t *testing.T) {
 	host := drivertest.NewHost()
 	defer host.Close()
@@ -90,6 +94,7 @@ func TestNew_SaysWhatIsMissing(t *testing.T) {
 	}
 }
 
+// Run fails if the agent listens on 0.0.0.0 and has no address to advertise, or if its port is out of range.
 func TestAgent_NeedsToKnowWhereItIsReached(t *testing.T) {
 	host := drivertest.NewHost()
 	defer host.Close()

@@ -27,6 +27,7 @@ func (w *world) alter(change func([]driver.Status) []driver.Status) {
 	w.wrap = func(driver.Driver) driver.Driver { return altered{drivertest.NewFake(w.host), change} }
 }
 
+// A machine that exited because its launch was interrupted is launched again and not reported as stopped or failed.
 func TestAgent_TriesALaunchAgainThatWasCutOff(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.alter(func(all []driver.Status) []driver.Status {

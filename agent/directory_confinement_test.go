@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+// An internal instance waits until the directory lists it, also after a reboot that has lost the saved directory.
 func TestDirectory_AnInternalInstanceNeverStartsWithoutItsRecord(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		updates, _ := w.withDirectory()

@@ -78,6 +78,8 @@ func (w *world) withDirectory() (chan<- *directory.Update, *directoryRouter) {
 	return updates, r
 }
 
+// After a reconnection the router receives only the changes to the directory, but after its own failure or a reboot
+// without the server it receives the whole directory.
 func TestDirectory_OutlivesConnectionsFailuresAndBoots(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		updates, r := w.withDirectory()
@@ -97,6 +99,7 @@ func TestDirectory_OutlivesConnectionsFailuresAndBoots(t *testing.T) {
 	})
 }
 
+// An instance of a project starts as soon as the directory lists it, or after a few seconds if no record arrives.
 func TestDirectory_ALaunchWaitsBrieflyForItsRecord(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		updates, _ := w.withDirectory()
@@ -126,6 +129,7 @@ func (c confirmingCloud) ReportDirectory(_ context.Context, _ model.NodeUID, _ i
 	return nil
 }
 
+// The node confirms a directory update exactly once, and not while its router refuses the update.
 func TestDirectory_IsConfirmedOnlyOnceApplied(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		c := confirmingCloud{directoryCloud{w.cloud, make(chan *directory.Update)}, make(chan string, 100)}

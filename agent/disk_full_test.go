@@ -43,6 +43,7 @@ func (endless) DiskUsage(ctx context.Context, _ string) (int64, error) {
 	return 30 << 20, ctx.Err()
 }
 
+// If a measurement of the full disk doesn't finish, the node's condition gives the size as "at least".
 func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
 	tier.Require(t, tier.CI, tier.Root)
 	play(t, func(t *testing.T, w *world) {
@@ -62,6 +63,8 @@ func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
 	})
 }
 
+// When the disk is full, the node's condition names the largest app, and after a reboot the other app starts first and
+// has space to write.
 func TestDiskReserve_TheLargestAppIsNamedAndBootsLast(t *testing.T) {
 	tier.Require(t, tier.CI, tier.Root)
 	play(t, func(t *testing.T, w *world) {

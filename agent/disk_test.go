@@ -36,6 +36,7 @@ func (d disks) DiskUsage(ctx context.Context, _ string) (int64, error) {
 	}
 }
 
+// The agent measures a disk less often the longer that takes, and keeps the last size if a measurement fails.
 func TestAgent_MeasuresDisksNowAndThen(t *testing.T) {
 	for name, c := range map[string]struct {
 		takes time.Duration
@@ -109,6 +110,7 @@ func (c *cloud) disksOfSize(mb int) (n int) {
 	return n
 }
 
+// If a new disk and a new volume grow after their first measurement, their sizes are reported within 35 seconds.
 func TestAgent_MeasuresNewDisksAndVolumesAgainSoon(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		d := w.startSized()
@@ -130,6 +132,7 @@ func TestAgent_MeasuresNewDisksAndVolumesAgainSoon(t *testing.T) {
 	})
 }
 
+// On a node with 80 instances, the size of every disk is reported within five minutes.
 func TestAgent_MeasuresEveryDiskOfAFullNode(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		const instances = 80

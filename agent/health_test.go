@@ -28,6 +28,7 @@ func (troubledDriver) FailedUnits(context.Context) []model.NodeConditionInput {
 	return []model.NodeConditionInput{{Code: model.UnitsFailed, Object: "i-1"}}
 }
 
+// Heartbeats report a full disk and failed units as conditions, and drop the first once the disk has space again.
 func TestAgent_ReportsProblemsOfItsHost(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		var troubled atomic.Bool

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// An idle agent sends heartbeats at the server's interval or up to a tenth earlier, and makes hardly any other call.
 func TestAgent_BeatsAsTheRegistrySays(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.interval = 4 * time.Second
@@ -29,6 +30,8 @@ func TestAgent_BeatsAsTheRegistrySays(t *testing.T) {
 	})
 }
 
+// During an outage of the server the agent keeps trying and logs few warnings, and afterwards it reports a missed exit
+// without registering again.
 func TestAgent_GoesOnWhenTheRegistryWasAway(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -62,6 +65,8 @@ func TestAgent_GoesOnWhenTheRegistryWasAway(t *testing.T) {
 	})
 }
 
+// If the server answers any call with "unknown node", the agent registers again as the same node and keeps its
+// instance.
 func TestAgent_RegistersAgainAtOnceWhenItIsUnknown(t *testing.T) {
 	for _, call := range []string{"Heartbeat", "Assignments", "ReportInstances"} {
 		t.Run(call, func(t *testing.T) {
@@ -96,6 +101,7 @@ func TestAgent_RegistersAgainAtOnceWhenItIsUnknown(t *testing.T) {
 	}
 }
 
+// If the server refuses any call as superseded, duplicate or forbidden, the agent exits and leaves its machine running.
 func TestAgent_EndsWhenItMust(t *testing.T) {
 	for _, code := range []model.Code{model.Superseded, model.DuplicateIdentity, model.Forbidden} {
 		for _, call := range []string{"RegisterNode", "Heartbeat", "Assignments", "ReportInstances"} {
@@ -143,6 +149,8 @@ func TestAgent_EndsWhenItMust(t *testing.T) {
 	}
 }
 
+// If the server refuses the first registration for its settings or key, the agent exits, but it retries a later
+// registration that is refused in the same way.
 func TestAgent_EndsOnSettingsThatCannotBeOnlyAtFirst(t *testing.T) {
 	for _, code := range []model.Code{model.Invalid, model.AlreadyExists, model.Unauthenticated} {
 		t.Run(string(code), func(t *testing.T) {
@@ -179,6 +187,7 @@ func TestAgent_EndsOnSettingsThatCannotBeOnlyAtFirst(t *testing.T) {
 	}
 }
 
+// If a registration, a fetch or a report fails once, the instance still runs within a second.
 func TestAgent_TriesAgainSoon(t *testing.T) {
 	for _, call := range []string{"Assignments", "ReportInstances", "RegisterNode"} {
 		t.Run(call, func(t *testing.T) {
@@ -203,6 +212,7 @@ func TestAgent_TriesAgainSoon(t *testing.T) {
 	}
 }
 
+// If the server accepts registrations but then doesn't know the node, the agent registers again only every few seconds.
 func TestAgent_DoesNotSpinWhereItStaysUnknown(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.fail = func(name string) error {

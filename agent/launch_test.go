@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// When the server notifies it of a new instance, the agent launches the instance at once, as specified, and reports it.
 func TestAgent_LaunchesOnANudge(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -47,6 +48,7 @@ func TestAgent_LaunchesOnANudge(t *testing.T) {
 	})
 }
 
+// If the notification of a new instance is lost, the agent launches the instance after its next heartbeat.
 func TestAgent_HealsALostNudgeByABeat(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -57,6 +59,7 @@ func TestAgent_HealsALostNudgeByABeat(t *testing.T) {
 	})
 }
 
+// Instances whose launch is in progress or queued are all reported as provisioning, in the report of their revision.
 func TestAgent_ReportsProvisioningWhileItLaunches(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error { pause(ctx, time.Minute); return nil })
@@ -111,6 +114,7 @@ func TestAgent_ConfirmsATerminationOnlyAfterTheLaunchInProgress(t *testing.T) {
 	})
 }
 
+// An instance that is restarted and stopped during its first launch stays STOPPING until that launch is over.
 func TestAgent_ConfirmsAStopOnlyAfterTheLaunchOfAnEarlierGeneration(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.wrap = func(d driver.Driver) driver.Driver { return slowToList{d} }
@@ -128,6 +132,7 @@ func TestAgent_ConfirmsAStopOnlyAfterTheLaunchOfAnEarlierGeneration(t *testing.T
 	})
 }
 
+// An instance that is stopped or terminated while it waits behind other launches is never launched.
 func TestAgent_DropsAQueuedLaunchThatIsNoLongerWanted(t *testing.T) {
 	for name, end := range map[string]func(*cloud, model.InstanceID) bool{
 		"stopped":    (*cloud).stop,
@@ -155,6 +160,7 @@ func TestAgent_DropsAQueuedLaunchThatIsNoLongerWanted(t *testing.T) {
 	}
 }
 
+// Twenty slow launches run four at a time and don't delay the heartbeats.
 func TestAgent_LaunchesAFewAtOnceAndBeatsMeanwhile(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		var now, most atomic.Int64
@@ -179,6 +185,8 @@ func TestAgent_LaunchesAFewAtOnceAndBeatsMeanwhile(t *testing.T) {
 	})
 }
 
+// A failed launch is reported with its reason and isn't retried, even by a restarted agent, until a user starts the
+// instance.
 func TestAgent_ReportsALaunchThatFailed(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.OnLaunch(func(context.Context, driver.Spec) error { return errors.New("the host lacks a tool") })
@@ -203,6 +211,7 @@ func TestAgent_ReportsALaunchThatFailed(t *testing.T) {
 	})
 }
 
+// If the host lacks an instance's image, the instance fails and the report lists the images that the host does have.
 func TestAgent_ReportsAnImageThatIsNotThere(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -224,6 +233,7 @@ func (mute) Watch(ctx context.Context) <-chan string {
 	return out
 }
 
+// If a machine is removed from the host and the driver sends no event, the agent notices and launches it again.
 func TestAgent_LaunchesWhatVanishedAgain(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.wrap = func(d driver.Driver) driver.Driver { return mute{d} }

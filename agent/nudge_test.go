@@ -16,6 +16,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// Malformed notifications and those for another incarnation are refused, and three of one revision cause a single
+// fetch.
 func TestAgent_TakesNudgesOnly(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -51,6 +53,7 @@ func TestAgent_TakesNudgesOnly(t *testing.T) {
 	})
 }
 
+// /identity answers 503 until the agent runs, and then gives the node's UID, id and incarnation.
 func TestAgent_SaysWhoItIs(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a, err := agent.New(agent.Options{Driver: drivertest.NewFake(w.host), Registry: w.cloud, StateDir: w.dir})
@@ -81,6 +84,7 @@ func TestAgent_SaysWhoItIs(t *testing.T) {
 	})
 }
 
+// An agent that listens on port 0 registers with its real port and the host's facts, and answers /healthz on that port.
 func TestAgent_ServesItsPort(t *testing.T) {
 	host := drivertest.NewHost()
 	defer host.Close()

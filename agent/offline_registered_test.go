@@ -73,6 +73,7 @@ func TestOffline_StartsEverythingButTheChecksOfRegisteredServices(t *testing.T) 
 	})
 }
 
+// A newly registered service is reported to the server, but offline.json is not written again.
 func TestOffline_ARegistrationDoesNotRewriteThePlan(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		id := w.launchOffline()

@@ -47,6 +47,8 @@ func (w *world) wantRunning(ids ...model.InstanceID) {
 	}
 }
 
+// About 30 seconds after a boot without the server, the agent starts the running instances that may start offline, and
+// when the server returns it applies the changes without restarting the rest.
 func TestOffline_StartsWhatRan(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		routes := &router{}
@@ -84,6 +86,7 @@ func TestOffline_StartsWhatRan(t *testing.T) {
 	})
 }
 
+// A node that has learned of its removal from the cluster starts no instance when it boots without the server.
 func TestOffline_ARemovedNodeStartsNothing(t *testing.T) {
 	play(t, func(_ *testing.T, w *world) {
 		w.launchOffline()
@@ -98,6 +101,7 @@ func TestOffline_ARemovedNodeStartsNothing(t *testing.T) {
 	})
 }
 
+// With offline starts turned off, a boot without the server starts nothing and deletes the private file offline.json.
 func TestOffline_CanBeTurnedOff(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.launchOffline()
@@ -134,6 +138,7 @@ func (c *movingVolume) Assignments(ctx context.Context, uid model.NodeUID, n int
 	return a, err
 }
 
+// A boot without the server doesn't start an instance whose volume has moved to another node.
 func TestOffline_LeavesAMovedVolumeAlone(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		server := &movingVolume{cloud: w.cloud}

@@ -48,6 +48,8 @@ func (r *running) wantGoingOn(t *testing.T) {
 	}
 }
 
+// While the server has another cluster's database, the agent keeps its machine, logs the fix once and retries every 10
+// to 30 seconds, and it registers again when the right database is back.
 func TestAgent_WaitsForTheRightDatabase(t *testing.T) {
 	for name, atWork := range map[string]bool{"from its start": false, "while it works": true} {
 		t.Run(name, func(t *testing.T) {

@@ -28,6 +28,8 @@ func (w *world) register(a *running, id model.InstanceID, checks ...model.Check)
 	return service
 }
 
+// A burst of 200 service registrations causes at most 50 fetches and 50 reports, but a later single one is reported at
+// once.
 func TestAgent_BatchesABurstOfRegistrations(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		id := w.cloud.launch()
@@ -63,6 +65,8 @@ func (w *world) reportCheck(service model.ServiceID) bool {
 	return (<-w.cloud.answers).Code == nil
 }
 
+// During a burst of registrations, the first status of a TTL check is reported at once, but an unchanged status doesn't
+// interrupt the batching.
 func TestAgent_AProgramThatWaitsForItsStatusEndsThePauses(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		id := w.cloud.launch()

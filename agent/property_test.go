@@ -241,6 +241,7 @@ func (h *history) converged() {
 	}
 }
 
+// After a random sequence of requests and failures, the host ends up with what the server wants.
 func TestAgent_ConvergesWhateverHappens(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		slow := rapid.IntRange(0, 8).Draw(rt, "seconds of a launch")

@@ -91,6 +91,7 @@ func pulling(t *testing.T, s *store, test func(t *testing.T, w *world, a *runnin
 	})
 }
 
+// Instances are reported as provisioning until their image is pulled, and don't delay an instance that needs no pull.
 func TestAgent_PullsBeforeItLaunches(t *testing.T) {
 	s := &store{takes: 10 * time.Minute}
 	pulling(t, s, func(t *testing.T, w *world, a *running) {
@@ -118,6 +119,7 @@ func TestAgent_PullsBeforeItLaunches(t *testing.T) {
 	})
 }
 
+// Stopping or terminating an instance cancels the pull of its image, and the next instance launches at once.
 func TestAgent_GivesUpAPullThatIsNotWanted(t *testing.T) {
 	for name, end := range map[string]func(*cloud, model.InstanceID) bool{"terminated": (*cloud).terminate, "stopped": (*cloud).stop} {
 		t.Run(name, func(t *testing.T) {
@@ -143,6 +145,7 @@ func TestAgent_GivesUpAPullThatIsNotWanted(t *testing.T) {
 	}
 }
 
+// A failed pull fails the instance with the pull's error, and starting the instance pulls again.
 func TestAgent_ReportsAPullThatFailed(t *testing.T) {
 	s := &store{takes: time.Second, fails: errors.New("pull image web: the checksum is another")}
 	pulling(t, s, func(t *testing.T, w *world, a *running) {
@@ -164,6 +167,7 @@ func TestAgent_ReportsAPullThatFailed(t *testing.T) {
 	})
 }
 
+// An agent that is stopped during a pull cancels it and exits at once, and the next agent launches the instance.
 func TestAgent_EndsDuringAPull(t *testing.T) {
 	s := &store{takes: time.Hour}
 	pulling(t, s, func(t *testing.T, w *world, a *running) {
@@ -180,6 +184,8 @@ func TestAgent_EndsDuringAPull(t *testing.T) {
 	})
 }
 
+// An image counts as used from the start of its pull until its instance is terminated, even if the instance is stopped
+// or the server leaves it out.
 func TestAgent_SaysWhichImagesAreUsed(t *testing.T) {
 	s := &store{takes: time.Minute}
 	pulling(t, s, func(t *testing.T, w *world, a *running) {

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// A command that exits is reported with its exit code and output and is not launched again, even by a restarted agent.
 func TestAgent_LeavesAPayloadThatEndedAlone(t *testing.T) {
 	cases := map[string]struct {
 		command []string
@@ -50,6 +51,8 @@ func TestAgent_LeavesAPayloadThatEndedAlone(t *testing.T) {
 	}
 }
 
+// When a machine exits with an error, the agent reports the failure and the exit status without waiting for a
+// heartbeat.
 func TestAgent_ReportsAnEndAtOnce(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -65,6 +68,7 @@ func TestAgent_ReportsAnEndAtOnce(t *testing.T) {
 	})
 }
 
+// An instance that is stopped and started gets a new machine, which finds the files that the previous one wrote.
 func TestAgent_StopsAndStartsOnTheSameDisk(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -103,6 +107,7 @@ func TestAgent_StopsAndStartsOnTheSameDisk(t *testing.T) {
 	})
 }
 
+// On a restart, the new machine starts only when the previous one has exited, and both are reported meanwhile.
 func TestAgent_RestartsOneGenerationAfterTheOther(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -126,6 +131,7 @@ func TestAgent_RestartsOneGenerationAfterTheOther(t *testing.T) {
 	})
 }
 
+// If a restored server asks for an earlier generation of an instance, the agent keeps the later one running.
 func TestAgent_LeavesALaterGenerationAlone(t *testing.T) {
 	for _, desired := range []model.DesiredStatus{model.WantRunning, model.WantStopped} {
 		t.Run(string(desired), func(t *testing.T) {
@@ -151,6 +157,8 @@ func TestAgent_LeavesALaterGenerationAlone(t *testing.T) {
 	}
 }
 
+// An instance that is restarted and then stopped stays STOPPING until its first machine exits, and no second one
+// starts.
 func TestAgent_IsNotStoppedWhileAnEarlierGenerationRuns(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -169,6 +177,7 @@ func TestAgent_IsNotStoppedWhileAnEarlierGenerationRuns(t *testing.T) {
 	})
 }
 
+// Terminating a running or a failed instance removes its machine, which the server takes as confirmation.
 func TestAgent_TerminatesAndConfirmsByAbsence(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -185,6 +194,7 @@ func TestAgent_TerminatesAndConfirmsByAbsence(t *testing.T) {
 	})
 }
 
+// An instance that is stopped before the agent hears of it becomes STOPPED without being launched.
 func TestAgent_StopsBeforeALaunchThatNeverWas(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -198,6 +208,7 @@ func TestAgent_StopsBeforeALaunchThatNeverWas(t *testing.T) {
 	})
 }
 
+// A machine that is merely missing from the assignments keeps running and is still reported, also in a new epoch.
 func TestAgent_KeepsWhatTheRegistryLeavesOut(t *testing.T) {
 	forget := map[string]func(*cloud){
 		"in the same history": func(c *cloud) { c.hide(true) },
@@ -235,6 +246,8 @@ func TestAgent_KeepsWhatTheRegistryLeavesOut(t *testing.T) {
 	}
 }
 
+// If a restored server still wants a running instance, the agent reports it in the new epoch without launching it
+// again.
 func TestAgent_AdoptsWhatAnotherHistoryWants(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -249,6 +262,8 @@ func TestAgent_AdoptsWhatAnotherHistoryWants(t *testing.T) {
 	})
 }
 
+// If the answer to a report or a registration names a machine to remove, the agent removes that one and keeps the
+// other.
 func TestAgent_RemovesWhatTheRegistryNames(t *testing.T) {
 	for _, where := range []string{"in a report's answer", "in a registration's answer"} {
 		t.Run(where, func(t *testing.T) {
@@ -298,6 +313,7 @@ func (d *broken) Remove(ctx context.Context, machine string) error {
 	return d.Driver.Remove(ctx, machine)
 }
 
+// If the driver fails three times during a termination, the agent retries until the instance is terminated.
 func TestAgent_TriesAStepThatFailedAgain(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		d := &broken{}

@@ -17,6 +17,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// If agent.json is empty, the agent registers as the same node from the file's copy, rewrites the file and logs its
+// name.
 func TestAgent_ReadsTheCopyOfADamagedIdentity(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start().stop()
@@ -69,6 +71,7 @@ func TestAgent_ReadsTheCopyOfDamagedCredentials(t *testing.T) {
 	}
 }
 
+// If services.json is damaged, the agent logs the file's name and still registers.
 func TestAgent_NamesTheFileOfDamagedServiceRecords(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		file := filepath.Join(w.dir, "services.json")
@@ -118,6 +121,8 @@ func (d *damagedDriver) Mend(_ context.Context, spec driver.Spec) error {
 	return d.refuse
 }
 
+// The agent rewrites a machine's damaged record from its assignment, or reports a condition if the driver can't do
+// that.
 func TestAgent_MendsADamagedRecord(t *testing.T) {
 	for name, refuse := range map[string]error{"it can": nil, "it cannot": errors.New("the image is gone")} {
 		t.Run(name, func(t *testing.T) {

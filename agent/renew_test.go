@@ -104,6 +104,8 @@ func joinedNodeAt(t *testing.T, dir string, ca *auth.CA, at time.Time) (*credent
 	return c, auth.PinOf(leaf)
 }
 
+// The agent renews its certificate after two thirds of its lifetime, retries while that fails, and saves the new
+// authority that comes with it.
 func TestAgent_RenewsItsCertificate(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		const day = 24 * time.Hour

@@ -7,6 +7,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// A check that runs every five seconds is reported about once a minute while it passes, and every ten seconds while it
+// fails.
 func TestAgent_ReportsPassingChecksLessOften(t *testing.T) {
 	for status, want := range map[string]struct{ least, most int }{"0": {8, 10}, "2": {50, 70}} {
 		t.Run("exit "+status, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// While reports fail the agent keeps retrying, and afterwards the server receives only the newest one, with all
+// changes.
 func TestAgent_ReportsAreTriedUntilTaken(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -40,6 +42,7 @@ func TestAgent_ReportsAreTriedUntilTaken(t *testing.T) {
 	})
 }
 
+// If the answer to a report is lost and the host then returns to its earlier state, the agent reports that state again.
 func TestAgent_ReportsAgainWhenAnAnswerGotLost(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -56,6 +59,7 @@ func TestAgent_ReportsAgainWhenAnAnswerGotLost(t *testing.T) {
 	})
 }
 
+// If the server's sequence number shows that it lacks the newest report, the agent sends one complete report.
 func TestAgent_ReportsAgainWhenTheRegistryHasAnotherReport(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -90,6 +94,7 @@ func TestAgent_ReportsAfterRegisteringAgain(t *testing.T) {
 	})
 }
 
+// If 250 instances exit with long output, the report stays within 1 MiB and keeps the end of each output.
 func TestAgent_FitsItsReportsIntoWhatARegistryTakes(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.Program("shout", func(p *drivertest.Process) int {

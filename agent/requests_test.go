@@ -46,6 +46,8 @@ func (c *cloud) ask(id int64, r *model.LogRequest) model.AgentAnswerInput {
 	return <-c.answers
 }
 
+// The agent answers requests for a machine's log, waits a limited time for new output, and returns an error for an
+// unknown machine or kind of request.
 func TestAgent_AnswersWhatItsRegistryAsks(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		speak := make(chan string)
@@ -89,6 +91,7 @@ func TestAgent_AnswersWhatItsRegistryAsks(t *testing.T) {
 	})
 }
 
+// If its connection for requests is lost, the agent reconnects at once, and then with pauses until the server answers.
 func TestAgent_ComesBackForRequests(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -159,6 +162,7 @@ func TestAgent_SaysWhyItIsDismissed(t *testing.T) {
 	}
 }
 
+// A heartbeat carries each machine's CPU usage, memory and peak memory, with memory rounded up to whole MiB.
 func TestAgent_TellsWhatIsUsed(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.launch()

@@ -22,6 +22,7 @@ func (d resolverDriver) UpdateResolvers(context.Context) error {
 	return errors.New("the disk is full")
 }
 
+// The agent asks its driver to refresh the name servers about every ten seconds.
 func TestAgent_KeepsNameServersCurrent(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		var asked atomic.Int32

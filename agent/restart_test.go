@@ -10,6 +10,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// A restarted agent registers as the next incarnation of its node and takes over a running machine without restarting
+// it.
 func TestAgent_AdoptsWhatRuns(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		a := w.start()
@@ -62,6 +64,8 @@ func TestAgent_SeesTheHostShutDown(t *testing.T) {
 
 type plain struct{ driver.Driver }
 
+// After a reboot, the agent starts only the instances that were running and are still wanted, or reports them as failed
+// if its driver can't start them again.
 func TestAgent_StartsAgainAfterTheHostWasRestarted(t *testing.T) {
 	for _, able := range []bool{true, false} {
 		t.Run(fmt.Sprint("a driver that can: ", able), func(t *testing.T) {
@@ -112,6 +116,7 @@ func TestAgent_StartsAgainAfterTheHostWasRestarted(t *testing.T) {
 	}
 }
 
+// An agent that is stopped during a launch of five seconds completes the launch before it exits.
 func TestAgent_FinishesItsLaunchesAtItsEnd(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error { pause(ctx, 5*time.Second); return ctx.Err() })
@@ -126,6 +131,7 @@ func TestAgent_FinishesItsLaunchesAtItsEnd(t *testing.T) {
 	})
 }
 
+// A stopping agent cancels a hanging launch after ten seconds, and the next agent launches the instance.
 func TestAgent_AbandonsALaunchThatHangsAtItsEnd(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error { <-ctx.Done(); return ctx.Err() })
@@ -144,6 +150,8 @@ func TestAgent_AbandonsALaunchThatHangsAtItsEnd(t *testing.T) {
 	})
 }
 
+// A machine that the server has named as terminated stays removed, although the agent's outdated assignments still list
+// it.
 func TestAgent_NeverLaunchesWhatWasNamedAsTerminated(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()

@@ -37,6 +37,7 @@ func (r *router) fail(err error) {
 	r.err = err
 }
 
+// The agent applies its routes with every heartbeat, but fetches the peers again only when their tag changes.
 func TestAgent_FetchesPeersOnlyWhenTheyMoved(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		r := &router{}
@@ -62,6 +63,7 @@ func TestAgent_FetchesPeersOnlyWhenTheyMoved(t *testing.T) {
 	})
 }
 
+// If the router fails, the agent retries before the next heartbeat, and returns to once per heartbeat when it works.
 func TestAgent_TriesRoutesAgain(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		r := &router{err: errors.New("no")}
@@ -118,6 +120,7 @@ func (r *repairingRouter) repaired() int {
 	return r.repairs
 }
 
+// Heartbeats carry the router's conditions, sorted by code and object, until the router clears them.
 func TestAgent_ReportsConditionsWithItsBeats(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		r := &repairingRouter{conditions: []model.NodeConditionInput{{Code: "B"}, {Code: "A", Object: "svc-2"}, {Code: "A", Object: "svc-1"}}}
@@ -148,6 +151,7 @@ func TestAgent_ReportsConditionsWithItsBeats(t *testing.T) {
 	})
 }
 
+// The agent keeps repairing its network while the server is unreachable, both before and after it has registered.
 func TestAgent_RepairsItsNetworkWithoutTheRegistry(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		r := &repairingRouter{}
@@ -186,6 +190,7 @@ func (r *watchingRouter) Watch(ctx context.Context, changed func()) {
 	}
 }
 
+// When the router signals a change of the network, the agent repairs it without waiting for the next heartbeat.
 func TestAgent_RepairsItsNetworkAtOnce(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		r := &watchingRouter{changes: make(chan struct{})}

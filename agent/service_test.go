@@ -77,6 +77,7 @@ func TestAgent_SaysThatAServiceIsGoneOnceItIs(t *testing.T) {
 	}
 }
 
+// A TTL check doesn't expire during an outage of the server, and gets its whole interval again when the server returns.
 func TestAgent_PostponesATTLWhileTheServerIsAway(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()

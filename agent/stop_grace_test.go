@@ -27,6 +27,7 @@ func (g graceRecorder) Stop(ctx context.Context, machine string, grace time.Dura
 	return g.Fake.Stop(ctx, machine, grace)
 }
 
+// A service's stop grace replaces the agent's for its process, and can lengthen but not shorten that of its instance.
 func TestAgent_StopGrace(t *testing.T) {
 	for name, c := range map[string]struct {
 		setting          *time.Duration

@@ -38,6 +38,7 @@ func (w *world) volumes() []string {
 	return names
 }
 
+// The agent reports a volume with its instance, and deletes it on the server's order only once no machine uses it.
 func TestAgent_ReportsAndRemovesVolumes(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.AllowHostPath("/srv/shared")
@@ -74,6 +75,7 @@ func TestAgent_ReportsAndRemovesVolumes(t *testing.T) {
 // minimalDriver is a driver without any optional ability.
 type minimalDriver struct{ driver.Driver }
 
+// If the driver doesn't support an instance's volume or disk limit, the instance fails with that reason.
 func TestAgent_LeavesNothingOutThatItCannotDo(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.wrap = func(d driver.Driver) driver.Driver { return minimalDriver{d} }
@@ -90,6 +92,7 @@ func TestAgent_LeavesNothingOutThatItCannotDo(t *testing.T) {
 	})
 }
 
+// An instance with a bind mount that the node doesn't allow fails, and the reason names the path.
 func TestAgent_AHostPathThatIsNotAllowedIsAReason(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()

@@ -23,6 +23,8 @@ func refusal(code model.Code, message string) func(int, string) (int, string) {
 	}
 }
 
+// Join saves the credentials in private files and doesn't repeat itself for the same token, but a new token joins again
+// with the same name and private key.
 func TestJoin_KeepsWhatItGets(t *testing.T) {
 	g := credentialstest.NewGate(t, time.Now())
 	c, err := g.Join()
@@ -78,6 +80,7 @@ func keyOf(t *testing.T, csr string) auth.Pin {
 	return pin
 }
 
+// After a lost answer and a 503, Join asks again with the same private key and succeeds.
 func TestJoin_AsksAgainWhenTheAnswerGotLost(t *testing.T) {
 	g := credentialstest.NewGate(t, time.Now())
 	g.Answer = func(n int, csr string) (int, string) {
@@ -97,6 +100,7 @@ func TestJoin_AsksAgainWhenTheAnswerGotLost(t *testing.T) {
 	}
 }
 
+// If the server's authority doesn't match the token's pin, Join sends no request and warns of interception.
 func TestJoin_SendsNothingToStrangers(t *testing.T) {
 	g, between := credentialstest.NewGate(t, time.Now()), credentialstest.NewGate(t, time.Now())
 	o := g.Options()
@@ -113,6 +117,8 @@ func TestJoin_SendsNothingToStrangers(t *testing.T) {
 	}
 }
 
+// If the clocks of node and server differ by six minutes or more, Join says by how much and doesn't send the token, but
+// four minutes are tolerated.
 func TestJoin_TellsOfClocksThatAreOff(t *testing.T) {
 	const days = 24 * time.Hour
 	for name, c := range map[string]struct {
@@ -159,6 +165,8 @@ func TestJoin_TellsOfClocksThatAreOff(t *testing.T) {
 
 var skew = regexp.MustCompile(`is (\S+) (ahead of|behind) the server's \(\d{4}-.*Z\)`)
 
+// If the server refuses or returns unusable credentials, Join fails with the reason, doesn't retry and leaves the node
+// unjoined.
 func TestJoin_Refusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer func(g *credentialstest.Gate) func(int, string) (int, string)
@@ -206,6 +214,8 @@ func TestJoin_Refusals(t *testing.T) {
 	}
 }
 
+// Open fails with the cause or the fix if a credentials file is missing, damaged, readable by others or not this
+// node's.
 func TestOpenCredentials_Refuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		file  string

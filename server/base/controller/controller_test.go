@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/watch"
 )
 
+// A pass runs at the start, after the delay that the last pass returned, and after a wake-up plus a rest.
 func TestLoop_RunsWhenWokenAndWhenDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -31,6 +32,7 @@ func TestLoop_RunsWhenWokenAndWhenDue(t *testing.T) {
 	})
 }
 
+// With Prompt, the first change starts a pass at once, and the changes right after it share one later pass.
 func TestLoop_PromptCollectsOnlyLaterChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -54,6 +56,7 @@ func TestLoop_PromptCollectsOnlyLaterChanges(t *testing.T) {
 	})
 }
 
+// A signal on Awaited starts a pass at once, whether the loop is idle or pausing after a wake-up.
 func TestLoop_AWaitingCallerEndsThePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

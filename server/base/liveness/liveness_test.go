@@ -9,6 +9,8 @@ import (
 	"github.com/muster-cloud/muster/server/base/liveness"
 )
 
+// A silent node becomes unhealthy after 30 seconds, and is pruned after five minutes, but only by a later sweep and not
+// during partition protection.
 func TestDecide(t *testing.T) {
 	o := liveness.Options{}.WithDefaults()
 	const s = time.Second
@@ -39,6 +41,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// Partition protection starts when both of two counted nodes are overdue, or more than half of three or more.
 func TestCount_Brakes(t *testing.T) {
 	for c, want := range map[liveness.Count]bool{
 		{Overdue: 0, Nodes: 0}: false, {Overdue: 1, Nodes: 1}: false, {Overdue: 1, Nodes: 2}: false, {Overdue: 2, Nodes: 2}: true,
@@ -59,6 +62,7 @@ func TestCount_Brakes(t *testing.T) {
 	}
 }
 
+// A long pause of the server or a jump of its clock is reported once, and a small delay or a slewed clock is not.
 func TestPulse(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
@@ -89,6 +93,8 @@ func TestPulse(t *testing.T) {
 	}
 }
 
+// The defaults are valid, but a node must not become unhealthy within one heartbeat or be pruned before it is
+// unhealthy.
 func TestOptions_Validate(t *testing.T) {
 	for name, o := range map[string]liveness.Options{
 		"a grace shorter than a beat":   {Interval: time.Minute},
@@ -103,6 +109,7 @@ func TestOptions_Validate(t *testing.T) {
 	}
 }
 
+// If the probe of the server's port fails right after a pause of the server, the reason given is the pause.
 func TestPulse_BlamesThePauseForAProbeThatItInterrupts(t *testing.T) {
 	start := time.Now()
 	p := liveness.NewPulse(10*time.Second, time.Now)

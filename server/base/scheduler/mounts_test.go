@@ -8,6 +8,8 @@ import (
 	"github.com/muster-cloud/muster/server/base/scheduler"
 )
 
+// An instance goes to the node that has its volumes and supports its bind mounts and disk limit, or the refusal says
+// why.
 func TestPlace_Mounts(t *testing.T) {
 	roomy := candidate("roomy", func(c *scheduler.Candidate) { c.Node.MemoryMB, c.Node.CPUCount = 8192, 16 })
 	able := candidate("able", func(c *scheduler.Candidate) {

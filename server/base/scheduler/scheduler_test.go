@@ -26,6 +26,7 @@ func candidate(id string, change func(*scheduler.Candidate)) scheduler.Candidate
 
 var ask = scheduler.Ask{CPUPercent: 100, MemoryMB: 512, Image: "minimal"}
 
+// A node that has the image's digest, under any name, is preferred unless it is much fuller than another.
 func TestPlace_PrefersWhoHasTheImage(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("a", 64)
 	with := func(used int) scheduler.Candidate {
@@ -56,6 +57,7 @@ func TestPlace_PrefersWhoHasTheImage(t *testing.T) {
 	}
 }
 
+// A node that can't take an instance is refused with its reason, and Never is set only if the node is too small for it.
 func TestPlace_SaysWhyNot(t *testing.T) {
 	for want, c := range map[string]struct {
 		ask        func(*scheduler.Ask)
@@ -125,6 +127,7 @@ func refuseOnly(refuse func(*model.Node) string, id model.NodeID) func(*model.No
 	}
 }
 
+// The node with the most free capacity is chosen, then the one with the fewest instances, then the first of equals.
 func TestPlace_TakesTheEmptiest(t *testing.T) {
 	nodes := []scheduler.Candidate{
 		candidate("busy", func(c *scheduler.Candidate) { c.Used = model.Capacity{CPUPercent: 100, MemoryMB: 512, Instances: 1} }),

@@ -9,6 +9,7 @@ import (
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
+// A series answers longer and older spans in coarser steps, up to a day, and allocates nothing more once it is full.
 func TestSeries_KeepsADayInSteps(t *testing.T) {
 	var s series.Series
 	now := noon
@@ -37,6 +38,7 @@ func TestSeries_KeepsADayInSteps(t *testing.T) {
 	}
 }
 
+// A sample that is added after the clock was set back replaces the samples that now lie in the future.
 func TestSeries_AfterTheClockWasSetBack(t *testing.T) {
 	var s series.Series
 	s.Add(noon, 1, 1)

@@ -7,6 +7,8 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
+// A server start with an earlier or equal time doesn't make the database count as restored, but a label above the head
+// revision still does.
 func TestLineage_AClockThatWasSetBackIsNoRestore(t *testing.T) {
 	for name, lastStart := range map[string]int64{"set back": 200, "standing still": 300} {
 		l := &state.Lineage{Starts: []*model.ServerStart{

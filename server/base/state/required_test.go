@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
+// If a requirement fails, its error is returned and the writes that came before it are not committed.
 func TestRequire_AFailureDiscardsTheWholeMutation(t *testing.T) {
 	store := &memory{}
 	c := committer(t, store, &model.State{ClusterUID: "c"})

@@ -17,6 +17,7 @@ func (e *echo) Consequences(*model.Change) []watch.Consequence {
 	return []watch.Consequence{{Change: &model.Change{}}, {Change: &model.Change{}, Left: true}}
 }
 
+// Ten followers of one scan get the same derived events, which are computed only once for each change.
 func TestScan_DerivesEachChangeOnceForAll(t *testing.T) {
 	for name, options := range map[string]watch.Options{"from the ring": {}, "from the log": {RingSize: 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -50,6 +51,7 @@ func TestScan_DerivesEachChangeOnceForAll(t *testing.T) {
 	}
 }
 
+// Two scans of the same change each ask their own deriver.
 func TestScan_SharesNoConsequencesWithAnotherScan(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -67,6 +69,7 @@ func TestScan_SharesNoConsequencesWithAnotherScan(t *testing.T) {
 	}
 }
 
+// An object that is read from the log has a cache for its parsed value, so that followers don't each parse it.
 func TestHub_ObjectsFromTheLogKeepTheirParsedValue(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{RingSize: 1})

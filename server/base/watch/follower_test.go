@@ -22,6 +22,8 @@ func odd(c *model.Change) (deliver, left bool) {
 	return c.ObjectID == "n1" || c.ObjectID == "n3", c.ObjectID == "n3"
 }
 
+// A follower starts with a snapshot, after its cursor or at the head, as requested, and then gets SYNCED and new
+// changes.
 func TestFollower_BeginsWhereItWasAsked(t *testing.T) {
 	snapshot := func() (model.Position, func() (*model.Change, bool)) {
 		left := []*model.Change{{ObjectID: "n1"}, {ObjectID: "n2"}}
@@ -65,6 +67,7 @@ func TestFollower_BeginsWhereItWasAsked(t *testing.T) {
 	}
 }
 
+// A follower that is further behind than the ring holds gets all its changes in order, with few reads of the log.
 func TestFollower_TakesFromTheLogWhatTheRingHasLost(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{RingSize: 8, Blocks: 1})
@@ -101,6 +104,7 @@ func TestFollower_TakesFromTheLogWhatTheRingHasLost(t *testing.T) {
 	}
 }
 
+// Forty followers at different cursors share one call of the filter for each change.
 func TestScan_WorksOutEachChangeOnceForAll(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -126,6 +130,8 @@ func TestScan_WorksOutEachChangeOnceForAll(t *testing.T) {
 	}
 }
 
+// A cursor that is compacted or from another history fails with COMPACTED, the oldest cursor and the advice to list
+// again.
 func TestFollower_Compacted(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -225,6 +231,7 @@ func wantCompacted(t *testing.T, err error) {
 	}
 }
 
+// The oldest cursor never moves back, unless the hub is reset to another history.
 func TestHub_SetFloor_OnlyRises(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -241,6 +248,7 @@ func TestHub_SetFloor_OnlyRises(t *testing.T) {
 	}
 }
 
+// After a reset to a later position of the same history, a follower gets each missed change exactly once.
 func TestHub_Reset_GoesOnInTheSameHistory(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -259,6 +267,7 @@ func TestHub_Reset_GoesOnInTheSameHistory(t *testing.T) {
 	}
 }
 
+// If some committed changes were never published, a follower still gets every change in order.
 func TestHub_Publish_AfterAGap(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -274,6 +283,7 @@ func TestHub_Publish_AfterAGap(t *testing.T) {
 	}
 }
 
+// A cursor of a change that is committed but not yet published is accepted, and the follower continues after it.
 func TestFollower_ACursorThatIsAboutToBeAnnounced(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{})
@@ -290,6 +300,7 @@ func TestFollower_ACursorThatIsAboutToBeAnnounced(t *testing.T) {
 	}
 }
 
+// If the log can't be read, Load fails with UNAVAILABLE, and the follower misses nothing once the log works again.
 func TestFollower_LogCannotBeRead(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{RingSize: 1})
@@ -314,6 +325,7 @@ func TestFollower_LogCannotBeRead(t *testing.T) {
 	}
 }
 
+// After returns the changes after a revision from the ring or else from the log, and fails if they were compacted.
 func TestHub_After(t *testing.T) {
 	m := &memory{}
 	h := newHub(m, watch.Options{RingSize: 4})
@@ -344,6 +356,7 @@ func TestHub_After(t *testing.T) {
 	}
 }
 
+// Followers that need the same block of the log share one read, and at most CatchUps reads run at a time.
 func TestHub_CatchUpsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{hold: make(chan struct{})}
@@ -372,6 +385,8 @@ func TestHub_CatchUpsAreBounded(t *testing.T) {
 	})
 }
 
+// After a minute without events, a subscriber gets PROGRESS with the newest cursor, even if that change was filtered
+// out.
 func TestHub_Serve_SaysProgressWhenQuiet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{}
@@ -403,6 +418,7 @@ func TestHub_Serve_SaysProgressWhenQuiet(t *testing.T) {
 	})
 }
 
+// With a stream in its context, Serve passes it the spec, returns the events that it is fed, and refuses a second call.
 func TestHub_Serve_HandsOverToAStream(t *testing.T) {
 	h := newHub(&memory{}, watch.Options{})
 	s := watch.NewStream()

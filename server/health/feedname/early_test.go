@@ -21,6 +21,8 @@ func addQuickBackends(s *healthtest.ExternalSite) (addresses []string) {
 	return addresses
 }
 
+// When the server is cut off, services with quick checks never leave the feed, although most others are checked less
+// often.
 func TestNames_DefaultChecksDoNotDelayTheProtectionOfQuickOnes(t *testing.T) {
 	healthtest.WithExternals(t, func(_ *testing.T, s *healthtest.ExternalSite) {
 		backends := addQuickBackends(s)

@@ -37,6 +37,8 @@ func wantFilledFor(s *healthtest.ExternalSite, span time.Duration, entries int) 
 	}
 }
 
+// A service that answers for a minute during a cut-off stays in the feed when it goes silent again, even after a server
+// restart, but not once the cut-off is over.
 func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
 	tier.Require(t, tier.CI)
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
@@ -60,6 +62,7 @@ func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
 	})
 }
 
+// A service that kept working when most others went silent leaves the feed when it fails later, and gets its own alert.
 func TestNames_AServiceThatOutlastsTheMajorityLeaves(t *testing.T) {
 	for name, in := range map[string]model.RegisterServiceInput{
 		"dialled":  healthtest.Database(1),
@@ -85,6 +88,7 @@ func TestNames_AServiceThatOutlastsTheMajorityLeaves(t *testing.T) {
 	}
 }
 
+// A lease that is registered after all others went silent leaves the feed when its TTL expires, and gets its own alert.
 func TestNames_ALeaseThatBeginsAfterACrashOfOthersLeaves(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		for host, name := range []string{"worker", "worker", "worker", "db"} {
@@ -103,6 +107,7 @@ func TestNames_ALeaseThatBeginsAfterACrashOfOthersLeaves(t *testing.T) {
 	})
 }
 
+// If most TTL checks expire while a TCP check times out, the service with the TCP check stays in the feed as stale.
 func TestNames_AMajorityOfReportersSparesADialledService(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		for host := 1; host <= 3; host++ {
@@ -115,6 +120,7 @@ func TestNames_AMajorityOfReportersSparesADialledService(t *testing.T) {
 	})
 }
 
+// A service that has answered for seven minutes during a cut-off leaves the feed when it goes silent again.
 func TestNames_ALongReturnEndsTheProtection(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1))
@@ -129,6 +135,7 @@ func TestNames_ALongReturnEndsTheProtection(t *testing.T) {
 	})
 }
 
+// If the last service of a name goes silent ten minutes after the other three, the feed lists all four as stale.
 func TestNames_AnOldDoubtKeepsTheSurvivorOfItsName(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4))
@@ -140,6 +147,8 @@ func TestNames_AnOldDoubtKeepsTheSurvivorOfItsName(t *testing.T) {
 	})
 }
 
+// Three silent services stay in the feed until the slow checks of the others have run, and leave at once if those pass,
+// or only when their leases expire if those time out too.
 func TestNames_SlowChecksVoteWhenTheyHaveRun(t *testing.T) {
 	for _, isCutOff := range []bool{true, false} {
 		t.Run(fmt.Sprint("cut off ", isCutOff), func(t *testing.T) {
@@ -171,6 +180,8 @@ func TestNames_SlowChecksVoteWhenTheyHaveRun(t *testing.T) {
 	}
 }
 
+// A service that goes silent again after a short return during a cut-off stays stale for five minutes beyond its
+// RemoveAfter, and is then removed.
 func TestLease_ThatIsSparedPausesForFiveMinutes(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		in := healthtest.Database(1)
@@ -189,6 +200,8 @@ func TestLease_ThatIsSparedPausesForFiveMinutes(t *testing.T) {
 	})
 }
 
+// Instances don't resolve a name to a lease that stopped reporting beside a working one, even after that one is
+// removed.
 func TestNames_ARetiredReporterDoesNotReturn(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		old := healthtest.Lease(1)
@@ -201,6 +214,8 @@ func TestNames_ARetiredReporterDoesNotReturn(t *testing.T) {
 	})
 }
 
+// If three leases stop reporting together, all stay in the feed as stale, although one of them fails later than the
+// rest.
 func TestNames_AMissedReportSupersedesNobody(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		patient := healthtest.Lease(3)
@@ -211,6 +226,8 @@ func TestNames_AMissedReportSupersedesNobody(t *testing.T) {
 	})
 }
 
+// Removing by a name that an expired lease and a live service share is a conflict, unless the key owns only one of
+// them.
 func TestLease_ItsNameRemovesNoLiveNamesake(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.InCluster("staging", healthtest.Lease(1)))

@@ -34,6 +34,7 @@ func isInOutage(s *healthtest.ExternalSite, name string) bool {
 	return uptime != nil && slices.ContainsFunc(uptime.Outages, func(o model.Outage) bool { return o.EndedAt == nil })
 }
 
+// If eight of ten leases of a name stop reporting, they leave the feed and the server doesn't count as cut off.
 func TestNames_AScaleInIsNoCutOff(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		for host := 1; host <= 10; host++ {
@@ -48,6 +49,8 @@ func TestNames_AScaleInIsNoCutOff(t *testing.T) {
 	})
 }
 
+// If all leases of a name expire, one outage lasts, across a server restart, until a successor registers or the name is
+// removed.
 func TestNames_ACrashOfAllLeasesIsOneOutage(t *testing.T) {
 	for _, end := range []string{"successor", "dismissal"} {
 		t.Run(end, func(t *testing.T) {
@@ -80,6 +83,8 @@ func TestNames_ACrashOfAllLeasesIsOneOutage(t *testing.T) {
 	}
 }
 
+// If all services are silent for 15 minutes, they stay in the feed as stale, but ten of those minutes count as
+// downtime.
 func TestNames_ALongSilenceOfAllIsAnOutage(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3))
@@ -91,6 +96,7 @@ func TestNames_ALongSilenceOfAllIsAnOutage(t *testing.T) {
 	})
 }
 
+// A short cut-off counts as no downtime, although a service in maintenance goes silent later than the others.
 func TestNames_AMemberInMaintenanceMakesNoCutOffAnOutage(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4))
@@ -107,6 +113,8 @@ func TestNames_AMemberInMaintenanceMakesNoCutOffAnOutage(t *testing.T) {
 	})
 }
 
+// A service that goes silent minutes after the majority gets its own alert, and the majority's silence counts as
+// downtime.
 func TestNames_ADoubtHidesNoLaterFailure(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), withName("mail", healthtest.Database(4)))
@@ -120,6 +128,8 @@ func TestNames_ADoubtHidesNoLaterFailure(t *testing.T) {
 	})
 }
 
+// When a name's last service goes silent, the feed lists it as stale beside those that went silent together, but not
+// one that died alone earlier, and drops it when it refuses connections.
 func TestNames_DeadServicesDoNotDisplaceTheLastOne(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4), healthtest.Database(5))
@@ -138,6 +148,7 @@ func TestNames_DeadServicesDoNotDisplaceTheLastOne(t *testing.T) {
 	})
 }
 
+// If a service that has replaced silent ones goes silent too, it is the only stale entry of its name.
 func TestNames_ASuccessorOutlastsTheDoubtAboutOthers(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2))
@@ -152,6 +163,7 @@ func TestNames_ASuccessorOutlastsTheDoubtAboutOthers(t *testing.T) {
 	})
 }
 
+// When a cut-off ends and the checks pass one after the other, the name of the last service never loses its entry.
 func TestNames_TheEndOfADoubtEmptiesNoName(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		for host, name := range []string{"a", "b", "db"} {
@@ -168,6 +180,7 @@ func TestNames_TheEndOfADoubtEmptiesNoName(t *testing.T) {
 	})
 }
 
+// A flapping service is kept out of the feed while another works, and returns as soon as that one fails.
 func TestNames_DampingLastsOnlyWhileAnotherWorks(t *testing.T) {
 	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		feed := &healthtest.ExternalSite{Server: s.Server, T: s.T}
@@ -202,6 +215,8 @@ func wantResolved(s *healthtest.ExternalSite, after time.Duration, hosts ...int)
 	fixture.Equal(s.T, "the hosts that instances get", hosts, got)
 }
 
+// Instances still resolve a name to its only service while that is silent and out of the feed, but not before it was
+// stable, in maintenance or after a refused connection.
 func TestNames_InstancesKeepTheirOnlySilentService(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		in := healthtest.Database(1)
@@ -224,6 +239,8 @@ func TestNames_InstancesKeepTheirOnlySilentService(t *testing.T) {
 	})
 }
 
+// A silent service that was replaced stays out of the feed after its successor is removed, until it passes its check
+// again.
 func TestNames_AnOldPrimaryNeverReturns(t *testing.T) {
 	for name, promotion := range map[string]time.Duration{"before its check fails": 3 * time.Second, "later": time.Minute} {
 		t.Run(name, func(t *testing.T) {
@@ -245,6 +262,7 @@ func TestNames_AnOldPrimaryNeverReturns(t *testing.T) {
 	}
 }
 
+// A name that nothing serves in prod is a critical outage, although a service of that name works in staging.
 func TestNames_StagingHidesNoOutage(t *testing.T) {
 	for _, status := range []model.CheckStatus{model.CheckCritical, model.CheckWarning} {
 		t.Run(string(status), func(t *testing.T) {
@@ -275,6 +293,7 @@ func addSites(s *healthtest.ExternalSite, hosts ...int) (names []string) {
 	return names
 }
 
+// Three silent host names of one address count as three failures and not as a cut-off, also after a server restart.
 func TestNames_OneMachineWithThreeHostNamesIsNoMajority(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		addSites(s, 1, 1, 1, 2, 3)
@@ -288,6 +307,7 @@ func TestNames_OneMachineWithThreeHostNamesIsNoMajority(t *testing.T) {
 	})
 }
 
+// If all host names go silent together, there is one cut-off alert, although they resolve to only two addresses.
 func TestNames_ADeadResolverIsOneProblem(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.Outside.Set(outside.Silent, addSites(s, 1, 1, 1, 1, 2, 2)...)
@@ -299,6 +319,7 @@ func TestNames_ADeadResolverIsOneProblem(t *testing.T) {
 	})
 }
 
+// Three services that go silent together stay in the feed without an outage, although four hourly checks last passed.
 func TestNames_SlowChecksDoNotOutvoteADoubt(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		for host := 1; host <= 7; host++ {
@@ -315,6 +336,8 @@ func TestNames_SlowChecksDoNotOutvoteADoubt(t *testing.T) {
 	})
 }
 
+// When a cut-off ends, a stale service is checked without waiting for its interval, and becomes fresh or leaves the
+// feed.
 func TestNames_TheEndOfAMajorityRunsTheChecksAtOnce(t *testing.T) {
 	for state, want := range map[outside.State]healthtest.FeedHosts{
 		outside.Accepts: healthtest.Fresh(3),
@@ -336,6 +359,8 @@ func TestNames_TheEndOfAMajorityRunsTheChecksAtOnce(t *testing.T) {
 	}
 }
 
+// The alert of a name's last lease stays open after the lease has expired, until its own key, and no other registrar,
+// removes it.
 func TestLease_TheLastOneKeepsItsAlertUntilItsOwnerEndsIt(t *testing.T) {
 	t.Parallel()
 	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
@@ -353,6 +378,8 @@ func TestLease_TheLastOneKeepsItsAlertUntilItsOwnerEndsIt(t *testing.T) {
 	})
 }
 
+// If a name's last lease expires inside an instance, the name is down, and its alert ends when the instance is
+// terminated.
 func TestLease_InAnInstanceIsAnOutageUntilThatIsTerminated(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

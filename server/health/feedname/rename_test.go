@@ -10,6 +10,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
 )
 
+// Renaming a service's check during a cut-off keeps its stale entry in the feed, until the service refuses a
+// connection.
 func TestNames_ARenamedCheckKeepsTheStaleEntry(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		db := healthtest.Database(1)

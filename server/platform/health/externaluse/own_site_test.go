@@ -46,6 +46,7 @@ func shopWith(t *testing.T, service *model.Service) state.View {
 	return commits.Snapshot()
 }
 
+// An external service that only checks a domain of the cluster, or a port that the project publishes, is no dependency.
 func TestOfRelease_LeavesOutTheChecksOfOwnSites(t *testing.T) {
 	for name, c := range map[string]struct {
 		project, address, hostHeader string
@@ -76,6 +77,8 @@ func TestOfRelease_LeavesOutTheChecksOfOwnSites(t *testing.T) {
 	}
 }
 
+// A use that is found in a stored value is labelled with only the service's id, and secrets and foreign values aren't
+// read.
 func TestOfRelease_ConcealsStoredValues(t *testing.T) {
 	index := externaluse.NewIndex(shopWith(t, external("ledger", "10.0.0.6", 5432)))
 	const concealed = "svc-1, an external service (svc-1)"

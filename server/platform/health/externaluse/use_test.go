@@ -61,6 +61,7 @@ func usesOf(index *externaluse.Index, project, variables string) []externaluse.U
 	return index.OfRelease(project, release)
 }
 
+// A variable uses an external service if it contains the whole feed name or address, and any port given matches.
 func TestOfRelease_FindsNamesAndAddresses(t *testing.T) {
 	index := someServices(t)
 	for variables, want := range map[string]string{
@@ -95,6 +96,7 @@ func TestOfRelease_FindsNamesAndAddresses(t *testing.T) {
 	}
 }
 
+// The label of a use by address includes the service's name only in the default project.
 func TestLabel_HasOnlyWhatTheKeyOfTheProjectMayKnow(t *testing.T) {
 	for _, c := range []struct{ project, variable, want string }{
 		{"shop", "DB=ledger.main.feed.internal", "the external service ledger"},
@@ -107,6 +109,8 @@ func TestLabel_HasOnlyWhatTheKeyOfTheProjectMayKnow(t *testing.T) {
 	}
 }
 
+// A use by name is down if no service of that name is healthy or silent, and a use by address only if that service
+// fails without being silent.
 func TestUse_IsDownOnlyWithoutAHealthyService(t *testing.T) {
 	states := map[string]func(*model.Service){
 		"healthy":     func(*model.Service) {},

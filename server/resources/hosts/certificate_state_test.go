@@ -7,6 +7,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// A certificate's state and severity follow from its order's problem and its expiry, with a warning two weeks before
+// that.
 func TestHostCertificates_StateFollowsTheirProblem(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

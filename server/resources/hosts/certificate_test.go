@@ -11,6 +11,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// A certificate passes to the next app with its domain, is renewed after two thirds of its lifetime or in the
+// authority's window, and keeps serving if a renewal fails.
 func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -50,6 +52,7 @@ func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
 	})
 }
 
+// No hour has more than four failed orders for a domain, despite manual renewals, removals and server restarts.
 func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -78,6 +81,8 @@ func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
 	}
 }
 
+// If a domain's DNS points elsewhere, the problem is reported and orders are delayed, and a minute after the fix the
+// domain is ready.
 func TestHostCertificates_ANameThatLeadsElsewhere(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -97,6 +102,7 @@ func TestHostCertificates_ANameThatLeadsElsewhere(t *testing.T) {
 	})
 }
 
+// After a rate limit, nothing is ordered before the authority's time, even after a server restart or a manual renewal.
 func TestHostCertificates_WaitAsTheAuthorityAsks(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -113,6 +119,8 @@ func TestHostCertificates_WaitAsTheAuthorityAsks(t *testing.T) {
 	})
 }
 
+// An uploaded certificate must be valid, serves the domains that it covers without an order, and gives way to an
+// ordered one when it expires.
 func TestHostCertificates_OfTheUser(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -149,6 +157,7 @@ func TestHostCertificates_OfTheUser(t *testing.T) {
 	})
 }
 
+// A rate limit doesn't delay an order at another authority, but still applies when the server returns to the first.
 func TestHostCertificates_LimitsBelongToOneAuthority(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -166,6 +175,7 @@ func TestHostCertificates_LimitsBelongToOneAuthority(t *testing.T) {
 	})
 }
 
+// If the authority says that the account is gone, the server creates one new account, however often that error repeats.
 func TestHostCertificates_ADeactivatedAccountIsReplacedOnce(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -181,6 +191,7 @@ func TestHostCertificates_ADeactivatedAccountIsReplacedOnce(t *testing.T) {
 	})
 }
 
+// On renewal, an uploaded certificate keeps serving each of its domains until that domain's order has succeeded.
 func TestHostCertificates_OfTheUserServeUntilTheirSuccessors(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

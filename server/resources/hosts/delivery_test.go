@@ -12,6 +12,8 @@ import (
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
+// Sticky sessions, compression and request grace can't be newly set while an ingress node has an older agent, but
+// existing settings stay and the status names that node.
 func TestHosts_DeliverySettingsNeedNewAgents(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -39,6 +41,8 @@ func TestHosts_DeliverySettingsNeedNewAgents(t *testing.T) {
 	})
 }
 
+// DetourNames marks a domain only if it has allowed networks that don't admit an instance where the node would be
+// refused.
 func TestHosts_ADetourWidensNoAllowedNetwork(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -41,6 +41,7 @@ func webWithPort(address string, isPublic bool) model.DeployAppInput {
 	return in
 }
 
+// Setting a domain's logins to an empty list is refused as a risk, because it doesn't declare the domain public.
 func TestJudge_AnEmptyListIsNoConsent(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -52,6 +53,7 @@ func TestJudge_AnEmptyListIsNoConsent(t *testing.T) {
 	})
 }
 
+// Declaring a domain public removes its login, but a login that is added later needs new consent to be removed.
 func TestJudge_ADeclarationLastsUntilTheNextRestriction(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -67,6 +69,7 @@ func TestJudge_ADeclarationLastsUntilTheNextRestriction(t *testing.T) {
 	})
 }
 
+// Removing a path with a login is a risk, even if the domain above it is declared public.
 func TestJudge_APublicDomainDoesNotCoverItsRestrictedPath(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -78,6 +81,7 @@ func TestJudge_APublicDomainDoesNotCoverItsRestrictedPath(t *testing.T) {
 	})
 }
 
+// A new login on a domain is a risk while another app's path below it stays open, unless that path is declared public.
 func TestJudge_ANewPasswordAboveAPublicPath(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -93,6 +97,7 @@ func TestJudge_ANewPasswordAboveAPublicPath(t *testing.T) {
 	})
 }
 
+// A new login is a risk while the app's port is also published, unless that port is declared public.
 func TestJudge_ANewPasswordBesideAForwardedPort(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -110,6 +115,7 @@ func TestJudge_ANewPasswordBesideAForwardedPort(t *testing.T) {
 	})
 }
 
+// If the nodes publish ports only on loopback, a published port beside a login gives no warning of a bypass.
 func TestJudge_APortOfNodesThatPublishAtLoopbackIsNoBypass(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, nil, func(t *testing.T, f *fixture.Cluster) {
@@ -129,6 +135,8 @@ func TestJudge_APortOfNodesThatPublishAtLoopbackIsNoBypass(t *testing.T) {
 	})
 }
 
+// Once a public port was moved to loopback, a rollback or a deployment that opens it is a risk until it is declared
+// again.
 func TestJudge_ARollbackOpensNoPortThatWasClosedSince(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -146,6 +154,7 @@ func TestJudge_ARollbackOpensNoPortThatWasClosedSince(t *testing.T) {
 	})
 }
 
+// Adding a removed domain again without its previous login is a risk, until the domain has been declared public once.
 func TestJudge_ARemovedDomainDoesNotReturnWithoutItsLogin(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -163,6 +172,8 @@ func TestJudge_ARemovedDomainDoesNotReturnWithoutItsLogin(t *testing.T) {
 	})
 }
 
+// A removed app that is deployed again with its domain inherits the login, but a whole specification without it is a
+// risk.
 func TestJudge_ARemovedAppGetsItsDomainBackWithItsLogin(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()

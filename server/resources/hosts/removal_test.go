@@ -7,6 +7,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// Removing an app is refused if its restricted path would fall to a public app with the same image, but not once that
+// is gone.
 func TestRemoveApp_OpensNoPathOfTheSameProgram(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -26,6 +28,8 @@ func TestRemoveApp_OpensNoPathOfTheSameProgram(t *testing.T) {
 	})
 }
 
+// Removing a project is refused if its restricted path would fall to a public app with the same image, and the advised
+// command lets the removal pass.
 func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -49,6 +53,7 @@ func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
 	})
 }
 
+// A project with a restricted path below its own public domain is removed without a risk, because both go together.
 func TestRemoveProject_TakesItsOwnPublicDomainWithIt(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -112,6 +112,7 @@ func TestRollback_ReturnsAClosedPinnedDomainToTheProxy(t *testing.T) {
 	})
 }
 
+// An app can't be rolled back to a release that ran behind a proxy until its domain has a login.
 func TestRollback_OfOneAppDoesNotExposeItsReleaseFromBehindTheProxy(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=open", "proxy | shop.localhost"))
@@ -129,6 +130,7 @@ func TestRollback_OfOneAppDoesNotExposeItsReleaseFromBehindTheProxy(t *testing.T
 	})
 }
 
+// An app can't be rolled back to a release that ran behind a login which its domain no longer has.
 func TestRollback_OfOneAppNeedsTheLoginThatWasLiftedSince(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost login"))
@@ -165,6 +167,7 @@ func TestRollback_ReturnsToTheOldCodeTogetherWithItsLogin(t *testing.T) {
 	}
 }
 
+// If a domain stays with the proxy because its new app fails, the update's new login applies there.
 func TestOldRelease_ANewLoginAppliesAtTheProxy(t *testing.T) {
 	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
@@ -228,6 +231,7 @@ func TestRollback_RestoresTheLoginOfAPinnedDomainThatWasLiftedForTheNewCode(t *t
 	})
 }
 
+// A project's rollback brings back a pinned path with a login that the update had removed.
 func TestRollback_RestoresAPinnedPathThatGuardedTheOldCode(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(pinned(composeFile("web=old | shop.localhost, shop.localhost/admin login")))
@@ -242,6 +246,7 @@ func TestRollback_RestoresAPinnedPathThatGuardedTheOldCode(t *testing.T) {
 	})
 }
 
+// If an update replaced a pinned domain's login with forward authentication and failed, a rollback restores the login.
 func TestRollback_ReplacesTheFailedForwardAuthenticationOfAPinnedDomain(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(pinned(composeFile("web | shop.localhost login")))
@@ -281,6 +286,7 @@ func TestRollback_LeavesADomainThatTheOldCodeHasServed(t *testing.T) {
 	}
 }
 
+// An app can't be rolled back to a release whose path with a login has since been removed.
 func TestRollback_OfOneAppNeedsTheProtectedPathThatWasRemovedSince(t *testing.T) {
 	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
@@ -294,6 +300,7 @@ func TestRollback_OfOneAppNeedsTheProtectedPathThatWasRemovedSince(t *testing.T)
 	})
 }
 
+// A rollback to a version whose domain was withheld withholds the domain again.
 func TestRollback_WithholdsADomainAgainForCodeThatWasNeverServed(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost withheld"))

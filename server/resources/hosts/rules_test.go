@@ -12,6 +12,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// Forward authentication refuses requests while its app is missing, and new rules are refused while an ingress node has
+// an older agent.
 func TestHosts_RulesNeedTheirAppAndNewAgents(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -39,6 +41,8 @@ func TestHosts_RulesNeedTheirAppAndNewAgents(t *testing.T) {
 	})
 }
 
+// A domain that an earlier muster served despite an untranslated middleware stays served with a warning, but a
+// middleware that is new is refused.
 func TestHosts_OfAnEarlierVersionStayServed(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -190,6 +190,7 @@ func TestSafeguard_NothingThatOpensADomainIsContinued(t *testing.T) {
 	})
 }
 
+// Giving a pinned domain to another app is refused with one command that both adds and removes the domain.
 func TestSafeguard_TheAdviceForATakenDomainKeepsTheSiteUp(t *testing.T) {
 	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
 		s.Up(pinned(composeFile("web | shop.localhost")))

@@ -52,6 +52,7 @@ func wantHostsIn(t *testing.T, s *fixture.Shop, project string, want ...string) 
 	fixture.Equal(t, "the domains of "+project, want, all)
 }
 
+// If a staging project asks for production's domain, the refusal advises another domain and never --remove-host.
 func TestStaging_TheRefusalAdvisesAnotherDomainAndNoRemoval(t *testing.T) {
 	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
 		file := []string{"web | shop.localhost"}
@@ -113,6 +114,8 @@ func TestStaging_APinnedDomainReplacesThatOfTheFile(t *testing.T) {
 	}
 }
 
+// A staging project that is removed and started again keeps its own domain and takes none of the file's, even free
+// ones.
 func TestStaging_TakesNoDomainThatProductionLacksForNow(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		file := []string{"web | shop.localhost"}

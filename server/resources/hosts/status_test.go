@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// The change log has one entry for each status of a domain, and none for a server restart or for time that passes.
 func TestHosts_StatusIsWrittenOnlyWhenItChanges(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -20,6 +20,8 @@ const (
 	earlierSecrets = `{"shop.localhost": {"wanted": {}, "stored": "map[\"ann\":\"` + cheapHash + `\"] [] \"\" []"}}`
 )
 
+// If an earlier muster left a domain's change waiting, the domain moves when the proxy works and loses its login only
+// when the whole update has succeeded.
 func TestUpgrade_CompletesAnUpdateWhoseDomainWaits(t *testing.T) {
 	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {

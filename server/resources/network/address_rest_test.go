@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/server/resources/network"
 )
 
+// When all free addresses of a node were released too recently to be reused, instances are placed on another node.
 func TestPlacement_PassesOverANodeWhoseAddressesRest(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{8192, 8192}, func(t *testing.T, f *fixture.Cluster) {

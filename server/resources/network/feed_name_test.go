@@ -27,6 +27,8 @@ func addUnreportedService(f *fixture.Cluster) {
 	fixture.NoError(f.T, fixture.ErrOf3(f.RegisterService(fixture.Ctx, input)))
 }
 
+// A node knows a feed name only while it has a manual entry or an external service, and its entries include no
+// replicas.
 func TestDirectory_HasFeedNamesWithoutReplicas(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -71,6 +73,7 @@ func TestDirectory_HasFeedNamesWithoutReplicas(t *testing.T) {
 	})
 }
 
+// Adding an entry to a name that has twenty sends a node at most 200 bytes.
 func TestDirectory_SendsOnlyTheChangedEntryOfAName(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -87,6 +90,7 @@ func TestDirectory_SendsOnlyTheChangedEntryOfAName(t *testing.T) {
 	})
 }
 
+// For a feed name, Reach says whether the instance resolves it to the right address, and otherwise why not.
 func TestReach_ExplainsFeedNames(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -120,6 +124,8 @@ func TestReach_ExplainsFeedNames(t *testing.T) {
 	})
 }
 
+// An app's replicas join an external service under its name only if both chose that name, and otherwise the deployment
+// warns.
 func TestDirectory_ANameThatAnAppShares(t *testing.T) {
 	chosen := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Service: "web"}}
 	for name, c := range map[string]struct {

@@ -77,6 +77,8 @@ func runBriefly(f *fixture.Cluster, t *testing.T, in model.DeployAppInput) (stri
 	return addr, s
 }
 
+// A released address goes to no other app until the node has confirmed the directory without it, even after a server
+// restart.
 func TestAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -98,6 +100,8 @@ func TestAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
 	}
 }
 
+// A released port goes to no other app until the node has confirmed the directory without it, even after a server
+// restart.
 func TestAssignedPorts_WaitForAbsentNodes(t *testing.T) {
 	t.Parallel()
 	for _, retention := range []time.Duration{time.Hour, time.Second} {
@@ -115,6 +119,8 @@ func TestAssignedPorts_WaitForAbsentNodes(t *testing.T) {
 	}
 }
 
+// The port of a removed service isn't reused until the node has confirmed the directory, although its instance still
+// runs.
 func TestAssignedPorts_WaitAlsoIfTheirInstanceStays(t *testing.T) {
 	t.Parallel()
 	fixture.WithShortRetention(t, time.Second, func(t *testing.T, f *fixture.Cluster, _ func()) {
@@ -138,6 +144,7 @@ func TestAssignedPorts_WaitAlsoIfTheirInstanceStays(t *testing.T) {
 	})
 }
 
+// A pruned node blocks only the released addresses that it may know, and only until it can no longer return.
 func TestAddresses_AreNotUsedUpByALostNode(t *testing.T) {
 	t.Parallel()
 	for _, feature := range []string{model.FeatureDirectoryReports, model.IngressFeature(80, 443)} {
@@ -156,6 +163,8 @@ func TestAddresses_AreNotUsedUpByALostNode(t *testing.T) {
 	}
 }
 
+// An app that waits for an address gets that of a removed app only after the node has confirmed the directory without
+// it.
 func TestAppAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -175,6 +184,8 @@ func TestAppAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
 	})
 }
 
+// While an ingress node's agent is disconnected, a domain's status and explanation say that changes don't reach that
+// node.
 func TestHosts_NameTheNodesThatLackChanges(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
@@ -191,6 +202,7 @@ func TestHosts_NameTheNodesThatLackChanges(t *testing.T) {
 	})
 }
 
+// If the agent of the only ingress node is silent, the explanation of a URL allows that the node may still serve it.
 func TestHosts_TheOnlyIngressMayServeWithoutItsAgent(t *testing.T) {
 	t.Parallel()
 	fixture.WithShortRetention(t, time.Hour, func(t *testing.T, f *fixture.Cluster, _ func()) {

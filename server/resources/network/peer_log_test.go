@@ -74,6 +74,7 @@ func TestPeerChanges_AddUp(t *testing.T) {
 	}
 }
 
+// A node that asks for the changes since an empty or unknown tag gets the complete list of its peers.
 func TestPeerChanges_OfAnUnknownTagAreAllPeers(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})

@@ -19,6 +19,8 @@ func peersTag(w *fixture.Server, t *testing.T, n *model.Node) string {
 	return beat.Peers
 }
 
+// The peers' tag changes when a node joins, leaves or changes its address, but not with a launch, a cordon or a
+// restart.
 func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -68,6 +70,7 @@ func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
 	}
 }
 
+// Peers refuses an unknown node, and an earlier or later incarnation of a known one.
 func TestPeers_RefusesOtherAgents(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})

@@ -17,6 +17,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// An app's backends are its healthy replicas, or those of its current release if none is healthy, and they outlast a
+// silent agent.
 func TestDirectory_BackendsFollowHealthAndRollouts(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -53,6 +55,7 @@ func TestDirectory_BackendsFollowHealthAndRollouts(t *testing.T) {
 	})
 }
 
+// A node that is up to date is sent nothing when it connects, and one that falls far behind gets a new snapshot.
 func TestDirectory_CatchesUp(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -101,6 +104,8 @@ func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
 	})
 }
 
+// When app addresses run out, an app gets a warning and later a released address, and a new node may take the whole
+// block.
 func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -144,6 +149,8 @@ func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
 	})
 }
 
+// An app that is removed and deployed again gets its previous address, which another project's app doesn't take
+// meanwhile.
 func TestAppAddresses_ReturnWithTheName(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
@@ -157,6 +164,8 @@ func TestAppAddresses_ReturnWithTheName(t *testing.T) {
 	})
 }
 
+// Reach examines the name, the filter, the route and the listener, and ends with the first that is broken and its
+// cause.
 func TestReach_StopsAtTheFirstBrokenLink(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {

@@ -326,6 +326,7 @@ func update(t *testing.T, base string, names ...string) *world {
 	return running(old).request(base, d.file, true)
 }
 
+// If no order of steps avoids downtime, the result gives the kind of conflict and the domains that must be closed.
 func TestOrder_ReportsWhenNoOrderKeepsTheSiteUp(t *testing.T) {
 	t.Parallel()
 	for title, c := range map[string]struct {

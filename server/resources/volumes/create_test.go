@@ -9,6 +9,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// A created volume has no node until an app mounts it, can be created again without an error, and can't be removed
+// while used.
 func TestCreateVolume_GetsItsNodeAtTheFirstUse(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {

@@ -85,6 +85,8 @@ func withDatabase(t *testing.T, test func(*testing.T, *fixture.Cluster)) {
 	})
 }
 
+// Every request that adds a second writer to a volume or an overlapping bind mount is a risk, unless the mount is
+// marked shared.
 func TestJudge_EveryWayToASecondWriterIsARisk(t *testing.T) {
 	t.Parallel()
 	for way, mount := range waysToMount() {
@@ -105,6 +107,7 @@ func TestJudge_EveryWayToASecondWriterIsARisk(t *testing.T) {
 	}
 }
 
+// A read-only mount of a database's files is no risk, and neither is a bind mount of another directory.
 func TestJudge_OtherFilesAndReadersAreNoRisk(t *testing.T) {
 	t.Parallel()
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
@@ -146,6 +149,7 @@ func TestJudge_AFileDoesNotShareTheVolumeOfAnInstance(t *testing.T) {
 	})
 }
 
+// The refusal of a second writer names the first writer's app, but not to a key that is limited to some nodes.
 func TestJudge_ARefusalNamesOnlyWhatTheKeyMaySee(t *testing.T) {
 	t.Parallel()
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
@@ -163,6 +167,7 @@ func TestJudge_ARefusalNamesOnlyWhatTheKeyMaySee(t *testing.T) {
 	})
 }
 
+// A rollback that would leave the current volume for the previous one is refused until that is acknowledged.
 func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -183,6 +188,7 @@ func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
 	}
 }
 
+// Two Compose services of one file may share a volume without a warning, but a second replica of either is a risk.
 func TestJudge_AVolumeThatAFileSharesStillHasOneReplicaOfEachService(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
@@ -199,6 +205,7 @@ func TestJudge_AVolumeThatAFileSharesStillHasOneReplicaOfEachService(t *testing.
 	})
 }
 
+// Bringing a removed project up with an older volume or none is a risk, and with its last volume it is not.
 func TestJudge_DownAndUpChangeDataNoMoreEasilyThanAnUpdate(t *testing.T) {
 	t.Parallel()
 	for name, older := range map[string]string{"older data": "db @pg16", "no data": "db"} {
@@ -217,6 +224,8 @@ func TestJudge_DownAndUpChangeDataNoMoreEasilyThanAnUpdate(t *testing.T) {
 	}
 }
 
+// An app with the bind mount of a removed app waits, and says so, until the node reports that the removed replica has
+// exited.
 func TestJudge_ANewAppWaitsForTheLastWriteOfARemovedOne(t *testing.T) {
 	t.Parallel()
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {

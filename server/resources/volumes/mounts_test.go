@@ -27,6 +27,8 @@ func appWithMounts(text string) model.DeployAppInput {
 	return in
 }
 
+// With subpaths and mounted files, a plan says which volumes are kept, shared, hidden or left behind, and refuses
+// invalid paths.
 func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -60,6 +62,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 	}
 }
 
+// A mounted file stays in use until its release drops out of the kept releases.
 func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -78,6 +81,7 @@ func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
 	})
 }
 
+// A transient upload that fills a volume is in use only during the rollout, while the other upload stays in use.
 func TestFills_LeaveTheServerAfterTheirRollout(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
@@ -95,6 +99,7 @@ func TestFills_LeaveTheServerAfterTheirRollout(t *testing.T) {
 	})
 }
 
+// A subpath, a volume at two paths or a mount below /run is not placed on a node with an older agent.
 func TestExtendedMounts_NeedANewerAgent(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{Dir: t.TempDir()})

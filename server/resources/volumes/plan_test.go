@@ -11,6 +11,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// A plan says what happens to the volume at each path, and the deployment does the same or refuses with the plan's
+// risks.
 func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()
@@ -54,6 +56,7 @@ func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
 	}
 }
 
+// A rollback, a scaling and a deployment after a removal also say which volumes are shared or left behind.
 func TestWarnings_OfOtherChanges(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
@@ -98,6 +101,7 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 	})
 }
 
+// The beforeDeploy command of an app with one replica mounts that replica's volume.
 func TestBeforeDeploy_HasTheVolumeOfTheOnlyReplica(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
@@ -109,6 +113,7 @@ func TestBeforeDeploy_HasTheVolumeOfTheOnlyReplica(t *testing.T) {
 	})
 }
 
+// A volume belongs to the app that mounted it first, and can be removed only by force while its apps are stopped.
 func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
@@ -132,6 +137,8 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 	})
 }
 
+// An app with the first defaults still gets a volume for its image's /tmp, and its beforeDeploy gets no replica's
+// volume.
 func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
@@ -149,6 +156,7 @@ func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
 	})
 }
 
+// Deploying a removed app again on its volume warns that the volume is no longer backed up, unless BackupEvery is set.
 func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
@@ -171,6 +179,7 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 	})
 }
 
+// If an app asks for another project's volume, the refusal advises how to use a volume of the app's own.
 func TestRefusal_OfAnotherProjectsVolumeNamesTheAppsOwn(t *testing.T) {
 	tier.Require(t, tier.CI)
 	t.Parallel()

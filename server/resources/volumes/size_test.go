@@ -8,6 +8,8 @@ import (
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
+// Explicit limits override those of a type, and the instance gets the smallest type that covers them, or else the
+// largest.
 func TestLaunch_TakesLimitsBesideOrInsteadOfAType(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -35,6 +37,7 @@ func TestLaunch_TakesLimitsBesideOrInsteadOfAType(t *testing.T) {
 	}
 }
 
+// Limits that are incomplete, out of range or too large for every node are refused, even for a launch that may queue.
 func TestLaunch_RefusesImpossibleLimits(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})
@@ -56,6 +59,8 @@ func TestLaunch_RefusesImpossibleLimits(t *testing.T) {
 	}
 }
 
+// A deployed service passes its limits, volumes and labels to its new instance, and they are refused for an existing
+// one.
 func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})

@@ -32,6 +32,8 @@ func has(w *fixture.Server, t *testing.T, n *model.Node, sequence int64, volumes
 	}
 }
 
+// An instance is placed only on the node that has its volumes and allows its bind mounts, and a new volume on the
+// emptiest.
 func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})
@@ -76,6 +78,7 @@ func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
 	}
 }
 
+// An instance's volumes and bind mounts are in its node's assignments, also after a server restart.
 func TestLaunchInstance_AssignsVolumes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -93,6 +96,7 @@ func TestLaunchInstance_AssignsVolumes(t *testing.T) {
 	}
 }
 
+// A queued instance waits for capacity on the node of its volume, without delaying other launches.
 func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})
@@ -121,6 +125,7 @@ func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
 	}
 }
 
+// If two nodes have a volume of one name, a launch or a removal must name the node, until one volume is being removed.
 func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})
@@ -149,6 +154,8 @@ func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
 	}
 }
 
+// A volume can be removed only when no instance has it, and then stays "removing", across a server restart, until its
+// node reports it gone.
 func TestRemoveVolume(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -210,6 +217,7 @@ func TestRemoveVolume(t *testing.T) {
 	w.Launch(t, naming("data"))
 }
 
+// The volumes of a removed node are no longer listed, and their names are free on other nodes.
 func TestVolumes_OfNodesThatAreGone(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{Opts: registry.Options{}})
@@ -226,6 +234,7 @@ func TestVolumes_OfNodesThatAreGone(t *testing.T) {
 	}
 }
 
+// Paging lists each volume once for every node that has it, sorted by name, and the list can be limited to one node.
 func TestVolumes_Pages(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})

@@ -41,8 +41,8 @@ func TestHosts_DeliverySettingsNeedNewAgents(t *testing.T) {
 	})
 }
 
-// DetourNames marks a domain only if it has allowed networks that don't admit an instance where the node would be
-// refused.
+// Instances are not led to an ingress for a .localhost domain, or for one with a wider allowed network that happens to
+// include their addresses.
 func TestHosts_ADetourWidensNoAllowedNetwork(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {

@@ -61,7 +61,8 @@ func usesOf(index *externaluse.Index, project, variables string) []externaluse.U
 	return index.OfRelease(project, release)
 }
 
-// A variable uses an external service if it contains the whole feed name or address, and any port given matches.
+// An environment variable uses an external service if it has the whole feed name, or an address that identifies the
+// service together with any port given.
 func TestOfRelease_FindsNamesAndAddresses(t *testing.T) {
 	index := someServices(t)
 	for variables, want := range map[string]string{

@@ -151,7 +151,7 @@ registerWhenStable:
 func TestServiceRegister_SendsWhatTheFlagsSay(t *testing.T) {
 	got, said := sent(t, nil, "", "service", "register", "db", "--instance", "i-1", "--port", "5432", "--check", "kind=tcp,interval=5s", "--register", "cluster=main,protocol=pg")
 	want := map[string]any{
-		"name": "db", "instanceId": "i-1", "port": 5432.0,
+		"name": "db", "instanceId": "i-1", "port": 5432.0, "publish": nil, "stableFor": "0s",
 		"checks":             []any{map[string]any{"name": "tcp", "kind": "TCP", "interval": "5s"}},
 		"registerWhenStable": []any{map[string]any{"cluster": "main", "protocol": "pg"}},
 	}

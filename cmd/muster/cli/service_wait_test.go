@@ -100,7 +100,7 @@ func TestDeploy_WaitsUntilAServiceHasStarted(t *testing.T) {
 
 func TestDeploy_SaysWhyItWaits(t *testing.T) {
 	const reason = "its node port is not available: 192.0.2.9 is not an IPv4 address of this node; add it to the node"
-	unhealthy := `"status": "RUNNING", "health": "UNHEALTHY", "reason": "` + reason + `"`
+	unhealthy := `"status": "RUNNING", "health": "UNHEALTHY", "severity": "CRITICAL", "reason": "` + reason + `"`
 	deploy := func(t *testing.T, timeout string, changes ...string) (code int, shown string) {
 		s := httptest.NewServer(&deployments{changes})
 		defer s.Close()

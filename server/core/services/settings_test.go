@@ -83,9 +83,10 @@ func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 	// These fields identify the service or steer the request, and are no settings of the service.
 	notSettings := []string{"InstanceID", "Name", "RequestID", "IfMissing", "Replace"}
 
-	for field := range reflect.TypeFor[model.RegisterServiceInput]().Fields() {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[model.RegisterServiceInput]()) {
 		isOfField := func(setting registrationSetting) bool { return setting.field == field.Name }
-		if !slices.ContainsFunc(registrationSettings(), isOfField) && !slices.Contains(notSettings, field.Name) {
+		isSetting := !field.Anonymous && !slices.Contains(notSettings, field.Name)
+		if isSetting && !slices.ContainsFunc(registrationSettings(), isOfField) {
 			t.Errorf("%s has no row in registrationSettings; see the checklist in doc.go", field.Name)
 		}
 	}

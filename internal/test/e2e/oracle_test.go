@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	serverstate "github.com/muster-cloud/muster/server/base/state"
 )
 
 // row is a change as the database has it.
@@ -19,6 +20,9 @@ type row struct {
 	revision, previousRevision                                      int64
 	batch, kind, object, previousStatus, status, reason, actor, raw string
 	deleted                                                         bool
+
+	// healthReason is the reason that healthChanges gives, which describes the object instead of the change.
+	healthReason string
 
 	own    facts // of raw
 	before *row  // of the same object; nil: it was new
@@ -126,6 +130,7 @@ func (o *oracle) take(found []*row, floor int64) {
 		if err := json.Unmarshal([]byte(r.raw), &r.own); err != nil {
 			o.t.Errorf("change %d: %v", r.revision, err)
 		}
+		r.healthReason = o.healthReasonOf(r)
 		if r.kind == "CLUSTER" {
 			r.own = facts{} // the API shows none of them
 		}
@@ -140,6 +145,27 @@ func (o *oracle) take(found []*row, floor int64) {
 	}
 	close(o.changed)
 	o.changed = make(chan struct{})
+}
+
+// healthReasonOf words the reason of a row as the server does. The tests of package subscriptions check the words.
+func (o *oracle) healthReasonOf(r *row) string {
+	decode := func(object any) {
+		if err := json.Unmarshal([]byte(r.raw), object); err != nil {
+			o.t.Errorf("change %d: %v", r.revision, err)
+		}
+	}
+	switch {
+	case r.deleted:
+	case r.kind == "NODE":
+		node := &model.Node{}
+		decode(node)
+		return serverstate.NodeReason(node)
+	case r.kind == "INSTANCE":
+		instance := &model.Instance{}
+		decode(instance)
+		return serverstate.InstanceRecordReason(instance)
+	}
+	return r.reason
 }
 
 func (o *oracle) floor(ctx context.Context) (floor int64, err error) {
@@ -205,7 +231,7 @@ func (o *oracle) cursor(r *row) string {
 }
 
 // line is the expected content of an event.
-func (o *oracle) line(r *row, left bool) string {
+func (o *oracle) line(r *row, reason string, left bool) string {
 	return fmt.Sprintf("%d %s %s %s>%s left=%t %q by %s, of %d, generation %d, schedulable %t, resume %s", r.revision, r.kind, r.object,
-		r.previousStatus, r.status, left, r.reason, r.actor, r.own.Revision, r.own.Generation, r.own.Schedulable, o.cursor(r))
+		r.previousStatus, r.status, left, reason, r.actor, r.own.Revision, r.own.Generation, r.own.Schedulable, o.cursor(r))
 }

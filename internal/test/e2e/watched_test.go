@@ -65,10 +65,18 @@ func (w watched) String() string { return fmt.Sprintf("%s%v", w.field, w.filter)
 // has left what it selects.
 func (w watched) tells(r *row) (deliver, left bool) {
 	if w.field == "healthChanges" {
-		return w.wants(r) && (r.status != r.previousStatus || r.deleted), r.deleted
+		hasNewReason := r.kind != "CLUSTER" && r.before != nil && r.healthReason != r.before.healthReason
+		return w.wants(r) && (r.status != r.previousStatus || r.deleted || hasNewReason), r.deleted
 	}
 	now, was := w.wants(r) && !r.deleted, r.before != nil && w.wants(r.before)
 	return now || was, !now
+}
+
+func (w watched) reasonOf(r *row) string {
+	if w.field == "healthChanges" {
+		return r.healthReason
+	}
+	return r.reason
 }
 
 // receivedChange is a change that a stream receives.
@@ -82,7 +90,7 @@ func (w watched) expected(o *oracle, rows []*row) []receivedChange {
 	var all []receivedChange
 	for _, r := range rows {
 		if deliver, left := w.tells(r); deliver {
-			all = append(all, receivedChange{r.revision, o.line(r, left)})
+			all = append(all, receivedChange{r.revision, o.line(r, w.reasonOf(r), left)})
 		}
 	}
 	return all

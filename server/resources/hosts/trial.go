@@ -98,6 +98,13 @@ func (t RouteTrial) Run(ctx context.Context, v View, fetch base.PageFetcher) (fa
 	return next.Failure
 }
 
+// mayServe reports whether the routes of an app may work, and a replica can be asked for that. They can't work while
+// the first replica of the app has yet to pass its checks.
+func mayServe(v View, app model.AppID) bool {
+	replica := ChooseReplica(v, app)
+	return replica != nil && (replica.Replica.Serving || base.ValueOrZero(appstate.App(v, app)).CurrentRelease > 0)
+}
+
 // RouteAnswer is the result of a request to the target or to the login service of a host.
 type RouteAnswer struct {
 	// Failure says why visitors would get no page; it is empty if they would.
@@ -195,7 +202,7 @@ func (u *Update) FinishAtOnce(v View, w *Writes, o Ordering) []model.Warning {
 		if order.IsRetargeted(old, wanted[key]) {
 			request.Services[old.AppID] = order.Service{
 				Runs:      u.former[old.AppID].runs,
-				IsAskable: o.TriesRoutes && ChooseReplica(v, old.AppID) != nil,
+				IsAskable: o.TriesRoutes && mayServe(v, old.AppID),
 			}
 			request.Before[key], request.Wanted[key] = old, wanted[key]
 		}

@@ -27,7 +27,7 @@ type Service struct {
 	Changes   bool // that release is not proven yet
 	HasRun    bool // a rollout has completed before
 	Runs      bool // it has a replica, even one that fails its check or is on a silent node
-	IsAskable bool // the caller can request pages from such a replica
+	IsAskable bool // such a replica may serve, and the caller can request its pages
 	IsOneShot bool
 	IsPruned  bool
 }

@@ -154,6 +154,7 @@ type state struct {
 	remove           map[string]bool             // machines that the registry has named as terminated
 	revive           map[string]bool             // machines to start again; see identity.Revive
 	past             map[string]bool             // machines that had ended before this agent started and stay ended
+	failedLaunches   int                         // since the node last created a container; see countLaunch
 	preparing        bool                        // a launch by an earlier agent is still in progress
 	polling          bool                        // pollEarlierLaunch runs
 	accepted         *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
@@ -345,6 +346,7 @@ func (a *Agent) watchDriver(ctx context.Context) error {
 	for range a.options.Driver.Watch(ctx) {
 		a.passDue.Raise()
 		a.reportDue.Raise()
+		a.sessions.NoteMachineChange()
 	}
 	return nil
 }

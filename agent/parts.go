@@ -84,6 +84,7 @@ func (a *Agent) newSessions() *sessions.Part {
 	streams, _ := a.options.Registry.(Sessions)
 	return sessions.New(partNode{a}, sessions.Options{
 		ID:       a.options.ID,
+		StateDir: a.options.StateDir,
 		Driver:   a.options.Driver,
 		Requests: requests,
 		Streams:  streams,

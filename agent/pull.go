@@ -53,6 +53,7 @@ func (a *Agent) downloadFor(
 	wanted = a.wantedLocked(step.Machine)
 	a.mu.Unlock()
 	if err != nil && downloadCtx.Err() == nil {
+		a.countLaunch(step, driver.Status{}, err)
 		_ = a.recordLaunch(ctx, step.Machine, err) // records err, and returns an error only if ctx has ended
 	}
 	return err == nil && wanted

@@ -173,6 +173,7 @@ func (a *Agent) chooseSteps(
 			Verb:     action,
 			Machine:  name,
 			Graceful: group.NeedsGracefulStop(name),
+			KeepsLog: group.IsEphemeral(),
 			Grace:    group.StopGrace(a.options.Grace),
 			Volumes:  group.WritableVolumes(),
 			NewDisk:  len(group.Machines) == 0,

@@ -18,6 +18,7 @@ func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk 
 		a.mu.Unlock()
 		a.passDue.Raise()
 		a.reportDue.Raise()
+		a.sessions.NoteMachineChange()
 	}()
 	defer a.discardSecrets(step)
 	// Before taking a slot, so that other steps need not wait.
@@ -93,6 +94,9 @@ func (a *Agent) callDriver(ctx, stepCtx context.Context, step steps.Step) error 
 		}
 		removeCtx, cancel := context.WithTimeout(stepCtx, removeTimeout)
 		defer cancel()
+		if step.KeepsLog {
+			a.sessions.KeepLog(removeCtx, step.Machine)
+		}
 		return a.options.Driver.Remove(removeCtx, step.Machine)
 	case steps.Launch:
 		a.traffic.AwaitDirectory(ctx, step.Wanted)
@@ -102,9 +106,11 @@ func (a *Agent) callDriver(ctx, stepCtx context.Context, step steps.Step) error 
 		if err == nil {
 			err = a.checkAbilities(step.Wanted)
 		}
+		var status driver.Status
 		if err == nil {
-			_, err = a.options.Driver.Launch(launchCtx, spec)
+			status, err = a.options.Driver.Launch(launchCtx, spec)
 		}
+		a.countLaunch(step, status, err)
 		return a.recordLaunch(stepCtx, step.Machine, err)
 	case steps.Relaunch:
 		a.disk.MakeRoomForRelaunch()

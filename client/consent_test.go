@@ -166,7 +166,9 @@ func TestWithAcknowledge_AlsoFillsEachInputFieldOfTheLastRelease(t *testing.T) {
 
 		sent := s.requests[len(s.requests)-1]
 		input, _ := json.Marshal(field.ArgumentMap(sent.Variables))
-		if got := strings.Contains(string(input), `"acknowledge":["`+sharedRows+`"]`); got != wantInInput {
+		isInLastRelease := schema.Mutation.Fields.ForName(field.Name) != nil
+		got := strings.Contains(string(input), `"acknowledge":["`+sharedRows+`"]`)
+		if isInLastRelease && got != wantInInput {
 			t.Errorf("%s acknowledges the risk in its input: %t, want %t", operation.Name, got, wantInInput)
 		}
 		if !slices.Equal(sent.Extensions.Acknowledge, []string{sharedRows}) {

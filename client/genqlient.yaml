@@ -153,6 +153,8 @@ bindings:
   RegisterServiceInput:
     type: github.com/muster-cloud/muster/model.RegisterServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+  TerminateInstancesInput:
+    type: github.com/muster-cloud/muster/model.TerminateInstancesInput
   RemoveServicesInput:
     type: github.com/muster-cloud/muster/model.RemoveServicesInput
   UpdateServiceInput:

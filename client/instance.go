@@ -19,6 +19,7 @@ type (
 	InstanceEdge       = operations.InstanceEdge
 	InstanceConnection = operations.InstanceConnection
 	InstanceTypeInfo   = operations.InstanceTypeInfo
+	InstancePlan       = operations.InstancePlan
 )
 
 // Instance returns an instance by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
@@ -58,11 +59,19 @@ func (c *Client) LaunchInstance(ctx context.Context, input model.LaunchInstanceI
 func (c *Client) LaunchInstanceWithWarnings(
 	ctx context.Context, input model.LaunchInstanceInput,
 ) (instance *Instance, warnings []model.Warning, err error) {
+	instance, outcome, err := c.LaunchInstanceWithOutcome(ctx, input)
+	return instance, outcome.Warnings, err
+}
+
+// LaunchInstanceWithOutcome does the same as LaunchInstance, and also returns what IfMissing has found.
+func (c *Client) LaunchInstanceWithOutcome(
+	ctx context.Context, input model.LaunchInstanceInput,
+) (*Instance, Outcome, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	answer, err := operations.LaunchInstance(ctx, c.repeating, input)
 	launched := orZero(answer.LaunchInstance)
-	instance, err = c.required(launched.Instance, err)
-	return instance, launched.Warnings, err
+	instance, err := c.required(launched.Instance, err)
+	return instance, newOutcome(launched.Created, launched.Differences, launched.Warnings), err
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.
@@ -87,6 +96,21 @@ func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Ins
 func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	answer, err := operations.TerminateInstance(ctx, c.once, string(id))
 	return c.required(orZero(answer.TerminateInstance).Instance, err)
+}
+
+// TerminateInstances terminates several instances in one commit, by their names or by a selector. CONFLICT: the
+// termination has a risk that the input doesn't acknowledge; see model.RisksOf.
+func (c *Client) TerminateInstances(ctx context.Context, input model.TerminateInstancesInput) ([]Instance, error) {
+	answer, err := operations.TerminateInstances(ctx, c.once, input)
+	return orZero(answer.TerminateInstances).Instances, err
+}
+
+// PlanInstanceTermination returns the instances that TerminateInstances would terminate, and its risks.
+func (c *Client) PlanInstanceTermination(
+	ctx context.Context, input model.TerminateInstancesInput,
+) (*InstancePlan, error) {
+	answer, err := operations.PlanInstanceTermination(ctx, c.repeating, input)
+	return c.required(answer.PlanInstanceTermination, err)
 }
 
 // AdoptInstance manages an UNKNOWN instance in its current state.

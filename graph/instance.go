@@ -35,12 +35,17 @@ func (r *mutationResolver) ReportInstances(
 func (r *mutationResolver) LaunchInstance(
 	ctx context.Context, input model.LaunchInstanceInput,
 ) (*generated.LaunchInstancePayload, error) {
-	instance, revision, err := r.registry.Fleet.LaunchInstance(ctx, input)
+	outcome, err := r.registry.Fleet.Launch(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	warnings := r.registry.Fleet.LaunchWarnings(ctx, instance)
-	return &generated.LaunchInstancePayload{Instance: instance, Warnings: warnings, Revision: revision}, nil
+	return &generated.LaunchInstancePayload{
+		Instance:    outcome.Object,
+		Created:     outcome.Created,
+		Differences: pointers(outcome.Differences),
+		Warnings:    r.registry.Fleet.LaunchWarnings(ctx, outcome.Object),
+		Revision:    outcome.Revision,
+	}, nil
 }
 
 func (r *mutationResolver) StartInstance(
@@ -98,6 +103,18 @@ func (r *mutationResolver) TerminateInstance(
 ) (*generated.TerminateInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.TerminateInstance(ctx, model.InstanceID(input.ID))
 	return &generated.TerminateInstancePayload{Instance: instance, Revision: revision}, err
+}
+
+func (r *mutationResolver) TerminateInstances(
+	ctx context.Context, input model.TerminateInstancesInput,
+) (*model.TerminateInstancesPayload, error) {
+	return r.registry.Fleet.TerminateInstances(ctx, input)
+}
+
+func (r *queryResolver) PlanInstanceTermination(
+	ctx context.Context, input model.TerminateInstancesInput,
+) (*model.InstancePlan, error) {
+	return r.registry.Fleet.PlanTermination(ctx, input)
 }
 
 func (r *instanceResolver) PendingBecause(

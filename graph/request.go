@@ -84,6 +84,10 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 func (g gate) payloadOf(ctx context.Context, input any, earlier *model.RequestResult) (payload any, isRetained bool) {
 	instance, service, revision := earlier.Instance, earlier.Service, earlier.Revision
 	switch input := input.(type) {
+	case generated.StartInstanceInput:
+		return &generated.StartInstancePayload{Instance: instance, Revision: revision}, instance != nil
+	case generated.StartServiceInput:
+		return &generated.StartServicePayload{Service: service, Revision: revision}, service != nil
 	case generated.RestartInstanceInput:
 		return &generated.RestartInstancePayload{Instance: instance, Revision: revision}, instance != nil
 	case model.CloneInstanceInput:

@@ -20,9 +20,9 @@ func safeToRepeat() map[string]string {
 	return map[string]string{
 		"it asks for a state, so a repetition changes nothing or is refused": `
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
-			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
+			stopInstance adoptInstance terminateInstance terminateInstances labelInstance updateInstance
 			moveInstance
-			startService stopService updateService removeService removeServices scaleApp stopApp startApp removeApp
+			stopService updateService removeService removeServices scaleApp stopApp startApp removeApp
 			pauseRollout resumeRollout endMaintenance
 			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
@@ -53,12 +53,14 @@ type requestCase struct {
 func requestCases() []requestCase {
 	return []requestCase{
 		{mutation: "launchInstance", input: `type: NANO`, selection: "instance { id }"},
+		{mutation: "startInstance", input: `id: "box"`, selection: "instance { id generation }"},
 		{mutation: "restartInstance", input: `id: "box"`, selection: "instance { id generation }"},
 		{mutation: "backUpInstance", input: `id: "dev"`, selection: "job { id }"},
 		{mutation: "restoreInstance", input: `id: "dev", backup: "4f1c9a02"`, selection: "job { id }"},
 		{mutation: "cloneInstance", input: `id: "dev", name: "twin"`, selection: "instance { id }"},
 		{mutation: "deployService", input: `name: "b", type: NANO, command: ["serve"]`, selection: "service { id }"},
 		{mutation: "registerService", input: `name: "c", instanceId: "box"`, selection: "service { id }"},
+		{mutation: "startService", input: `id: "plain"`, selection: "service { id generation }"},
 		{mutation: "restartService", input: `id: "plain"`, selection: "service { id generation }"},
 		{mutation: "deployApp", input: `name: "a", command: ["serve"]`, selection: "release { id }"},
 		{mutation: "restartApp", input: `id: "shop/web"`, selection: "release { id }"},
@@ -187,6 +189,38 @@ func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
 				if isBlank(decodeJSON(t, firstAnswer)) {
 					t.Errorf("the answer is %s, want a value to compare", firstAnswer)
 				}
+			})
+		})
+	}
+}
+
+// A client repeats a start whose answer it has lost. If the program has ended meanwhile, it does not run again. That
+// also holds for a start that found the program running, and so changed nothing.
+func TestRequestID_RepeatedStartRunsNothingAgain(t *testing.T) {
+	for _, kind := range []string{"Instance", "Service"} {
+		t.Run(kind, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := newCluster(t)
+				cluster.mustMutate(t, `deployService(input: {name: "job", type: NANO, command: ["serve"]})`)
+				cluster.runFor(t, 2*time.Second)
+				start := func(requestID string) string {
+					return cluster.mustExecute(t, fmt.Sprintf(
+						`mutation { start: start%s(input: {id: "job", requestId: %q}) { it: %s { generation desired } } }`,
+						kind, requestID, strings.ToLower(kind)))
+				}
+				stop := func() {
+					cluster.mustMutate(t, "stop"+kind+`(input: {id: "job"})`)
+					cluster.runFor(t, 2*time.Second)
+				}
+
+				start("while it runs")
+				stop()
+				wantJSON(t, "the repetition of a start without an effect",
+					`{"start": {"it": {"generation": 1, "desired": "STOPPED"}}}`, start("while it runs"))
+
+				wantJSON(t, "a new start", `{"start": {"it": {"generation": 2, "desired": "RUNNING"}}}`, start("new"))
+				stop()
+				wantJSON(t, "its repetition", `{"start": {"it": {"generation": 2, "desired": "STOPPED"}}}`, start("new"))
 			})
 		})
 	}

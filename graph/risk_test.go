@@ -40,6 +40,7 @@ func mutationsWithConsent() map[string]string {
 		"revokeAccessKey": `{id: "k-9", CONSENT}`,
 
 		"applyProjectVariables": `{project: "shop", CONSENT}`,
+		"terminateInstances":    `{selector: {pool: "ci"}, CONSENT}`,
 	}
 }
 

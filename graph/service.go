@@ -54,12 +54,17 @@ func (r *mutationResolver) DeployService(
 	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
-	service, revision, err := r.registry.Services.DeployService(ctx, input)
+	outcome, err := r.registry.Services.Deploy(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	warnings := r.registry.Seen(ctx).DeploymentWarnings(service)
-	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: pointers(warnings)}, nil
+	return &generated.DeployServicePayload{
+		Service:     outcome.Object,
+		Created:     outcome.Created,
+		Differences: pointers(outcome.Differences),
+		Warnings:    pointers(r.registry.Seen(ctx).DeploymentWarnings(outcome.Object)),
+		Revision:    outcome.Revision,
+	}, nil
 }
 
 func (r *mutationResolver) RegisterService(
@@ -68,8 +73,13 @@ func (r *mutationResolver) RegisterService(
 	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
-	service, revision, err := r.registry.RegisterService(ctx, input)
-	return &generated.RegisterServicePayload{Service: service, Revision: revision}, err
+	outcome, err := r.registry.EnsureService(ctx, input)
+	return &generated.RegisterServicePayload{
+		Service:     outcome.Object,
+		Created:     outcome.Created,
+		Differences: pointers(outcome.Differences),
+		Revision:    outcome.Revision,
+	}, err
 }
 
 func (r *serviceResolver) SettingsVersion(_ context.Context, service *model.Service) (string, error) {

@@ -150,6 +150,8 @@ type Assignment struct {
 	Rescue bool
 	// Nesting reports that the instance can run containers. It applies at a start.
 	Nesting bool
+	// Ephemeral reports that the node must not start the instance a second time, and keeps its log for EphemeralLogTTL.
+	Ephemeral bool
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.

@@ -228,6 +228,8 @@ const (
 	DNSFlood = "DNS_FLOOD"
 	// CannotLaunch: the machine lacks something that every instance needs. The node gets no new instances.
 	CannotLaunch = "CANNOT_LAUNCH"
+	// LaunchesFailing: the node has failed to create the containers of several ephemeral instances in a row.
+	LaunchesFailing = "LAUNCHES_FAILING"
 	// FilesWithheld: the changes of a bind mount were not applied, because services wrote to those files after the
 	// plan. Object is the instance.
 	FilesWithheld = "FILES_WITHHELD"

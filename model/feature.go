@@ -53,6 +53,8 @@ const (
 	// FeatureVolumeChoice means that the agent keeps an app on its data if a symbolic link leads one of the app's
 	// mounts and a VOLUME of its image to one directory. Older agents choose between the two by their paths.
 	FeatureVolumeChoice = "volume-choice"
+	// FeatureEphemeral is advertised by agents that apply Assignment.Ephemeral.
+	FeatureEphemeral = "ephemeral"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -66,7 +68,7 @@ func Features() []string {
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
-		FeatureCloneKeys, FeatureVolumeKeys, FeatureVolumeChoice, FeatureSystemContainers,
+		FeatureCloneKeys, FeatureVolumeKeys, FeatureVolumeChoice, FeatureSystemContainers, FeatureEphemeral,
 	)
 	slices.Sort(features)
 	return features

@@ -133,6 +133,12 @@ type Instance struct {
 	UserDataStatus *UserDataStatus `gorm:"column:user_data_status" json:"userDataStatus,omitempty"`
 	// UserDataFailedUnit is the systemd unit in which the user data has failed.
 	UserDataFailedUnit string `gorm:"column:user_data_failed_unit" json:"userDataFailedUnit,omitempty"`
+	// Ephemeral reports that the instance runs its command at most once, and is terminated when that run ends.
+	Ephemeral bool `gorm:"column:ephemeral" json:"ephemeral,omitempty"`
+	// MaxLifetime is the time from the placement of an ephemeral instance to its termination; nil: no limit.
+	MaxLifetime *time.Duration `gorm:"column:max_lifetime;serializer:json" json:"maxLifetime,omitempty"`
+	// ExpiresAt is the end of MaxLifetime. It is nil without a limit, and until the instance has a node.
+	ExpiresAt *time.Time `gorm:"column:expires_at" json:"expiresAt,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
@@ -346,6 +352,9 @@ type LaunchInstanceInput struct {
 	Nesting bool        `json:"nesting,omitempty"` // see Instance.Nesting
 	Hosts   []HostInput `json:"hosts,omitempty"`   // its domains, each with a port
 
+	Ephemeral   bool           `json:"ephemeral,omitempty"`   // see Instance.Ephemeral
+	MaxLifetime *time.Duration `json:"maxLifetime,omitempty"` // needs Ephemeral; nil: no limit
+
 	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 
@@ -386,6 +395,7 @@ func (in *LaunchInstanceInput) Validate() error {
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 		checkLifeCycle(in.Restart, in.StopGrace),
 		checkFirstBoot(in.SSHKeys, in.UserData),
+		in.validateEphemeral(),
 	)
 }
 

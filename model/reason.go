@@ -48,6 +48,12 @@ const (
 	BecauseBooting ReasonCode = "BOOTING"
 	// BecauseRebooted: the system in the instance has shut down for a reboot.
 	BecauseRebooted ReasonCode = "REBOOTED"
+	// BecauseLifetimeExpired: an ephemeral instance has reached its `maxLifetime`.
+	BecauseLifetimeExpired ReasonCode = "LIFETIME_EXPIRED"
+	// BecauseQueueTimeout: no node had capacity for an ephemeral instance within its `queueTimeout`.
+	BecauseQueueTimeout ReasonCode = "QUEUE_TIMEOUT"
+	// BecauseInstanceLost: an ephemeral instance was lost with its node, or the result of its command is unknown.
+	BecauseInstanceLost ReasonCode = "INSTANCE_LOST"
 	// BecauseMountsUnknown: the server was restored, and the instance's volumes may have changed since that backup.
 	BecauseMountsUnknown ReasonCode = "MOUNTS_UNKNOWN"
 	// BecauseInstanceBusy: the instance of the service is starting or shutting down.

@@ -31,6 +31,12 @@ func operating(own, outside func(*accessCluster) string) rule {
 	return rule{open: admin + operator + scopedOperator, own: own, outside: outside, hidden: scopedOperator, says: "NOT_FOUND"}
 }
 
+// planning is the rule of a plan for an instance or a service. A plan changes nothing, so it needs no new instance,
+// which would take one of the limited addresses of its node.
+func planning(kind, format string) rule {
+	return operating(about(format, "own "+kind), about(format, "foreign "+kind))
+}
+
 // ofAgents is the rule of what a NODE key does for its own node alone.
 func ofAgents(format string) rule {
 	return rule{open: admin + node, own: about(format, "own uid"), outside: about(format, "foreign uid"), hidden: node, says: "FORBIDDEN"}
@@ -85,10 +91,12 @@ func queries() map[string]rule {
 		"images":          reading(plain(`images { totalCount }`), nil, ""),
 		"service":         reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
 		"services":        list(`services(first: 100) { edges { node { id } } }`),
-		"planMaintenance": services(`planMaintenance(input: {serviceIds: [%q]}) { services { id } }`),
+		"planMaintenance": planning("service", `planMaintenance(input: {serviceIds: [%q]}) { services { id } }`),
+		"planInstanceTermination": planning("instance",
+			`planInstanceTermination(input: {ids: [%q]}) { instances { id } }`),
 		"maintenances": reading(about(`maintenances(serviceId: %q) { totalCount }`, "own service"),
 			about(`maintenances(serviceId: %q) { totalCount }`, "foreign service"), "NOT_FOUND"),
-		"planServiceRemoval":  services(`planServiceRemoval(input: {ids: [%q]}) { services { id } }`),
+		"planServiceRemoval":  planning("service", `planServiceRemoval(input: {ids: [%q]}) { services { id } }`),
 		"serviceGroups":       list(`serviceGroups(first: 100) { edges { node { services { edges { node { id } } } } } }`),
 		"app":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
 		"project":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`project(name: "none") { name }`)),
@@ -277,6 +285,7 @@ func mutations() map[string]rule {
 		"updateInstance":        instances(`updateInstance(input: {id: %q, restart: NEVER}) { revision }`),
 		"labelInstance":         instances(`labelInstance(input: {id: %q, set: {a: "b"}}) { revision }`),
 		"adoptInstance":         instances(`adoptInstance(input: {id: %q}) { revision }`),
+		"terminateInstances":    instances(`terminateInstances(input: {ids: [%q]}) { revision }`),
 		"terminateInstance":     instances(`terminateInstance(input: {id: %q}) { revision }`),
 		"pullImage":             none(admin+operator, plain(`pullImage(input: {reference: "127.0.0.1:1/none"}) { revision }`)),
 		"loginRegistry":         only(admin+operator, plain(`loginRegistry(input: {host: "127.0.0.1:1"}) { revision }`)),

@@ -71,6 +71,8 @@ func namedCalls() map[string]namedCall {
 	add("setMaintenance.input.serviceIds", "service", "mutation", `input: {serviceIds: [%q]}`, "services { id }")
 	add("planMaintenance.input.serviceId", "service", "query", `input: {serviceId: %q}`, "services { id }")
 	add("planMaintenance.input.serviceIds", "service", "query", `input: {serviceIds: [%q]}`, "services { id }")
+	add("planInstanceTermination.input.ids", "instance", "query", `input: {ids: [%q]}`, "instances { id }")
+	add("terminateInstances.input.ids", "instance", "mutation", `input: {ids: [%q]}`, "instances { id }")
 	add("planServiceRemoval.input.ids", "service", "query", `input: {ids: [%q]}`, "services { id }")
 	add("removeServices.input.ids", "service", "mutation",
 		`input: {ids: [%q], acknowledge: ["INSTANCE_TERMINATED"]}`, "services { id }")

@@ -96,6 +96,8 @@ type Status struct {
 	Graceful bool `json:"graceful,omitempty"`
 	// ReasonCode is the code of Reason. A driver that leaves it empty has to use the sentences of package nspawn.
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
+	// NotCreated reports that the launch failed before the container existed, so that its command was never tried.
+	NotCreated bool `json:"notCreated,omitempty"`
 	// Booting reports that the systemd of a Running machine has not completed the boot. Watch sends its end.
 	Booting bool `json:"booting,omitempty"`
 	// BootHangs reports that registered services should no longer wait for a machine that is Booting.

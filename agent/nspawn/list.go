@@ -136,7 +136,7 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cut, s.Ended = e.Reason, e.OOM, e.Cut, e.Ended
-	s.ReasonCode = e.ReasonCode
+	s.ReasonCode, s.NotCreated = e.ReasonCode, e.NotCreated
 	s.Booting, s.BootHangs, s.Overdue = false, false, m.Has(machine.OverdueFile)
 	if hasRebooted(r, e) {
 		s.Reason, s.ReasonCode = "it has shut down for a reboot", model.BecauseRebooted

@@ -2146,6 +2146,41 @@ func (ec *executionContext) marshalOID2string(ctx context.Context, sel ast.Selec
 	return res
 }
 
+func (ec *executionContext) unmarshalOID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ(ctx context.Context, v any) ([]model.InstanceID, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.InstanceID, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ(ctx context.Context, sel ast.SelectionSet, v []model.InstanceID) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := make(graphql.Array, len(v))
+	for i := range v {
+		ret[i] = ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, sel, v[i])
+	}
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) unmarshalOID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ(ctx context.Context, v any) ([]model.ServiceID, error) {
 	if v == nil {
 		return nil, nil

@@ -254,6 +254,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("StopProjectInput", ec.unmarshalInputStopProjectInput),
 			graphql.NewInputUnmarshaler("StopServiceInput", ec.unmarshalInputStopServiceInput),
 			graphql.NewInputUnmarshaler("TerminateInstanceInput", ec.unmarshalInputTerminateInstanceInput),
+			graphql.NewInputUnmarshaler("TerminateInstancesInput", ec.unmarshalInputTerminateInstancesInput),
 			graphql.NewInputUnmarshaler("TestAlertTargetInput", ec.unmarshalInputTestAlertTargetInput),
 			graphql.NewInputUnmarshaler("TimelineFilter", ec.unmarshalInputTimelineFilter),
 			graphql.NewInputUnmarshaler("UncordonNodeInput", ec.unmarshalInputUncordonNodeInput),
@@ -916,6 +917,8 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_rescue(ctx, field)
 	case "nesting":
 		return ec.fieldContext_Assignment_nesting(ctx, field)
+	case "ephemeral":
+		return ec.fieldContext_Assignment_ephemeral(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignment", field.Name)
 }
@@ -1734,6 +1737,10 @@ func (ec *executionContext) childFields_DeployServicePayload(ctx context.Context
 	switch field.Name {
 	case "service":
 		return ec.fieldContext_DeployServicePayload_service(ctx, field)
+	case "created":
+		return ec.fieldContext_DeployServicePayload_created(ctx, field)
+	case "differences":
+		return ec.fieldContext_DeployServicePayload_differences(ctx, field)
 	case "warnings":
 		return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
 	case "revision":
@@ -2640,6 +2647,10 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_stopGrace(ctx, field)
 	case "protected":
 		return ec.fieldContext_Instance_protected(ctx, field)
+	case "ephemeral":
+		return ec.fieldContext_Instance_ephemeral(ctx, field)
+	case "maxLifetime":
+		return ec.fieldContext_Instance_maxLifetime(ctx, field)
 	case "settingsVersion":
 		return ec.fieldContext_Instance_settingsVersion(ctx, field)
 	case "volumes":
@@ -2674,6 +2685,8 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_pendingBecause(ctx, field)
 	case "queueDeadline":
 		return ec.fieldContext_Instance_queueDeadline(ctx, field)
+	case "expiresAt":
+		return ec.fieldContext_Instance_expiresAt(ctx, field)
 	case "drainUntil":
 		return ec.fieldContext_Instance_drainUntil(ctx, field)
 	case "restarts":
@@ -2776,6 +2789,16 @@ func (ec *executionContext) childFields_InstanceEdge(ctx context.Context, field 
 		return ec.fieldContext_InstanceEdge_node(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type InstanceEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_InstancePlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "instances":
+		return ec.fieldContext_InstancePlan_instances(ctx, field)
+	case "warnings":
+		return ec.fieldContext_InstancePlan_warnings(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type InstancePlan", field.Name)
 }
 
 func (ec *executionContext) childFields_InstanceRoot(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -3116,6 +3139,10 @@ func (ec *executionContext) childFields_LaunchInstancePayload(ctx context.Contex
 	switch field.Name {
 	case "instance":
 		return ec.fieldContext_LaunchInstancePayload_instance(ctx, field)
+	case "created":
+		return ec.fieldContext_LaunchInstancePayload_created(ctx, field)
+	case "differences":
+		return ec.fieldContext_LaunchInstancePayload_differences(ctx, field)
 	case "warnings":
 		return ec.fieldContext_LaunchInstancePayload_warnings(ctx, field)
 	case "revision":
@@ -4512,6 +4539,10 @@ func (ec *executionContext) childFields_RegisterServicePayload(ctx context.Conte
 	switch field.Name {
 	case "service":
 		return ec.fieldContext_RegisterServicePayload_service(ctx, field)
+	case "created":
+		return ec.fieldContext_RegisterServicePayload_created(ctx, field)
+	case "differences":
+		return ec.fieldContext_RegisterServicePayload_differences(ctx, field)
 	case "revision":
 		return ec.fieldContext_RegisterServicePayload_revision(ctx, field)
 	}
@@ -6300,6 +6331,16 @@ func (ec *executionContext) childFields_TerminateInstancePayload(ctx context.Con
 		return ec.fieldContext_TerminateInstancePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_TerminateInstancesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "instances":
+		return ec.fieldContext_TerminateInstancesPayload_instances(ctx, field)
+	case "revision":
+		return ec.fieldContext_TerminateInstancesPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancesPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_TestAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {

@@ -44,6 +44,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if i.Nesting {
 		features = append(features, model.FeatureNesting)
 	}
+	if i.Ephemeral {
+		features = append(features, model.FeatureEphemeral)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

@@ -12,6 +12,7 @@ const (
 	FormatExternalChecks   Format = 34 // the kinds and settings that only external services have
 	FormatServiceLabels    Format = 38
 	FormatMaintenances     Format = 40 // as objects, of which several can cover a service
+	FormatEphemeral        Format = 41
 )
 
 // ServerBelow returns a server that is known to lack a format, or nil. There is one only during an upgrade.

@@ -33,3 +33,15 @@ func (s Seen) PendingBecause(i *model.Instance, first *int) ([]*model.Refusal, e
 func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
 	return s.r.Core.FindInstance(s.scope, idOrName)
 }
+
+// InstanceOutput returns the end of an instance's output. The change log lacks output, because it can contain secrets.
+// An ephemeral instance has only one run, so an event after its end gets the output from the present record.
+func (s Seen) InstanceOutput(i *model.Instance) string {
+	if i.Output != "" || !i.Ephemeral || i.EndedAt == nil {
+		return i.Output
+	}
+	if present := s.view().Instance(i.ID); present != nil {
+		return present.Output
+	}
+	return ""
+}

@@ -4,16 +4,25 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/discovery"
 )
 
-// RegisterService adds a process that already runs, in an instance or at an address, as a service. FORBIDDEN: the
-// key does not cover its address, one of its checks or one of its entries.
+// RegisterService is EnsureService for a caller that needs only the service and the revision.
 func (r *ControlPlane) RegisterService(
 	ctx context.Context, in model.RegisterServiceInput,
 ) (*model.Service, int64, error) {
-	return r.Services.RegisterService(ctx, in, discovery.CheckEntries)
+	outcome, err := r.EnsureService(ctx, in)
+	return outcome.Object, outcome.Revision, err
+}
+
+// EnsureService registers a process that already runs, in an instance or at an address, as a service. FORBIDDEN: the
+// key does not cover its address, one of its checks or one of its entries.
+func (r *ControlPlane) EnsureService(
+	ctx context.Context, in model.RegisterServiceInput,
+) (base.Outcome[model.Service], error) {
+	return r.Services.Register(ctx, in, discovery.CheckEntries)
 }
 
 // SetMaintenance begins, changes or ends the maintenance of a service, or of the services of a node. CONFLICT: the

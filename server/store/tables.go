@@ -26,7 +26,7 @@ func nodeInUTC(n *model.Node) { utc(&n.RegisteredAt, &n.LastSeen, &n.StatusSince
 
 func instanceInUTC(i *model.Instance) {
 	utc(&i.CreatedAt)
-	optionalUTC(&i.StartedAt, &i.EndedAt, &i.TerminatedAt, &i.RestartAt, &i.QueueDeadline, &i.DrainUntil)
+	optionalUTC(&i.StartedAt, &i.EndedAt, &i.TerminatedAt, &i.RestartAt, &i.QueueDeadline, &i.DrainUntil, &i.ExpiresAt)
 }
 
 func serviceInUTC(s *model.Service) {

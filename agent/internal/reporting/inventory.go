@@ -94,6 +94,9 @@ func (s *Source) reportPending(group *steps.Group, current steps.Step) *model.In
 		report.Reason = "waiting until its previous run has shut down"
 	case reason != "":
 		report.Status, report.Reason = model.Failed, reason
+		if assignment.Ephemeral { // programs read the result of such an instance by its code
+			report.ReasonCode = model.BecauseStartFailed
+		}
 	case assignment.Desired == model.WantStopped && (starting || group.HasLiveMachine()):
 		report.Status = model.Stopping // an earlier generation has not ended yet
 	case assignment.Desired == model.WantStopped:

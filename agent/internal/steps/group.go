@@ -146,11 +146,14 @@ func (g *Group) DrainingMachine(marks Marks, fetched time.Time) (draining *drive
 }
 
 // ShouldRevive reports whether a machine should run again if a restart of the host has ended it, or its launch was
-// interrupted.
+// interrupted. The command of an ephemeral instance may have begun in both cases, and must not run twice.
 func (g *Group) ShouldRevive(machine driver.Status) bool {
 	isAssigned := g.Wanted != nil && g.Wanted.Machine == machine.Spec.Machine
-	return isAssigned && g.Wanted.Desired == model.WantRunning && !g.Wanted.Ended
+	return isAssigned && g.Wanted.Desired == model.WantRunning && !g.Wanted.Ended && !g.IsEphemeral()
 }
+
+// IsEphemeral reports whether the disk is assigned to an ephemeral instance.
+func (g *Group) IsEphemeral() bool { return g.Wanted != nil && g.Wanted.Ephemeral }
 
 // NeedsGracefulStop reports whether a machine has to be stopped before it is removed.
 func (g *Group) NeedsGracefulStop(name string) bool {

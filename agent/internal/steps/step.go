@@ -38,6 +38,7 @@ type Step struct {
 	Epoch    string            // launch: the epoch of the assignment
 	NewDisk  bool              // launch: no earlier generation has left a disk
 	Graceful bool              // remove: stop the machine first
+	KeepsLog bool              // remove: copy the machine's log first
 	Grace    time.Duration     // stop, remove: the time until the machine is killed
 	Volumes  []string          // to which the machine can write
 }

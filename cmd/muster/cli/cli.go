@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/help"
+	"github.com/muster-cloud/muster/cmd/muster/internal/instance"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/session"
 	"github.com/muster-cloud/muster/cmd/muster/internal/stack"
@@ -60,7 +61,8 @@ func Main(ctx context.Context, args []string, std Std) int {
 	if err != nil {
 		_, _ = fmt.Fprint(std.Err, exit.FormatError(err))
 	}
-	if err != nil && session.RunsCommand(command) { // other codes come from the command that was run
+	runsCommand := session.RunsCommand(command) || instance.IsAttached(command)
+	if err != nil && runsCommand { // other codes come from the command that was run
 		return exit.ExecFailed
 	}
 	if err != nil && stack.IsCompose(named) {

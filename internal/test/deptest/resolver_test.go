@@ -10,8 +10,8 @@ import (
 // write the audit, and it must change a service through the registry's method, which waits for the discovery feed.
 func TestResolvers_TakeNoShortcut(t *testing.T) {
 	shortcuts := map[string]string{
-		`\.(Mutate\w*|CommitStep|Commits|Store)\b[.(]`:                                             "call a method of an area",
-		`\.Services\.(RegisterService|UpdateService|RemoveServices?|SetMaintenance|ReportCheck)\b`: "call the method of Registry",
+		`\.(Mutate\w*|CommitStep|Commits|Store)\b[.(]`:                                      "call a method of an area",
+		`\.Services\.(Register|UpdateService|RemoveServices?|SetMaintenance|ReportCheck)\b`: "call the method of Registry",
 	}
 	callsOfAreas := 0
 	eachFile(t, func(path string, data []byte) {

@@ -72,6 +72,7 @@ var schemaLimits = map[string]string{
 	"LaunchInstanceInput.command":     "MaxCommandWords MaxCommandBytes",
 	"LaunchInstanceInput.volumes":     "MaxVolumeMounts",
 	"LaunchInstanceInput.diskLimitMb": "MaxDiskLimitMB",
+	"LaunchInstanceInput.maxLifetime": "longestLifetime",
 	"LaunchInstanceInput.restart":     "server/core/fleet.longestRestartPause",
 	"LaunchInstanceInput.sshKeys":     "MaxSSHKeys",
 	"LaunchInstanceInput.userData":    "MaxUserDataBytes",
@@ -147,6 +148,7 @@ var schemaLimits = map[string]string{
 	"CreateSignInInput.ttl":        "server/core/access.maxSignInTTL",
 
 	"JoinNodeInput.nodeId":          "MaxNameBytes",
+	"TerminateInstancesInput.ids":   "MaxNamedInstances",
 	"JoinNodeInput.csr":             "MaxCSRBytes",
 	"RegisterNodeInput.id":          "MaxNameBytes",
 	"RegisterNodeInput.cpuCount":    "MaxCPUCount",

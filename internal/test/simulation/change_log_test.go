@@ -176,6 +176,9 @@ func (b *changeLog) verifyInstanceLocked(row *model.Change, was *model.Instance)
 	if was != nil && (hasStrayed || was.Generation > i.Generation || was.DesiredRevision > i.DesiredRevision) {
 		b.c.fault("revision %d: %s was %+v and is %+v", row.Revision, i.ID, was, i)
 	}
+	if i.Ephemeral {
+		b.verifyEphemeralLocked(row, was)
+	}
 	if was != nil && was.Protected && was.Status != model.Terminating && i.Status == model.Terminating {
 		b.c.fault("revision %d terminates the protected %s: %s", row.Revision, i.ID, row.Reason)
 	}

@@ -39,6 +39,7 @@ func (m *machines) Relaunch(ctx context.Context, machine string) (driver.Status,
 	status, err := m.Fake.Relaunch(ctx, machine)
 	if err == nil {
 		m.n.c.note("%s: launched %s again", m.n.name, machine)
+		m.n.c.changeLog.relaunched(m.n, machine)
 		m.n.verifyGenerations(status.Spec.Instance)
 	}
 	return status, err

@@ -46,6 +46,8 @@ func (o *operator) changeSomeInstance(ctx context.Context) {
 		o.rescue(ctx)
 	case 16:
 		o.update(ctx)
+	case 17:
+		o.terminateSeveral(ctx)
 	case 13, 14:
 		o.instance(ctx, "restart", func(ctx context.Context, l *serverRun, id model.InstanceID) (*model.Instance, int64, error) {
 			return l.Fleet.RestartInstance(ctx, id)
@@ -61,7 +63,11 @@ func (o *operator) update(ctx context.Context) {
 	isProtected := o.random.chance(0.5)
 	o.instance(ctx, "update", func(ctx context.Context, l *serverRun, id model.InstanceID) (*model.Instance, int64, error) {
 		in := model.UpdateInstanceInput{ID: id, Type: size, Protected: &isProtected}
-		if i := l.View().Instance(id); i != nil && len(i.Command) == 0 && i.BaseImage == "minimal" {
+		switch i := l.View().Instance(id); {
+		case i == nil:
+		case i.Ephemeral:
+			in.Protected = nil
+		case len(i.Command) == 0 && i.BaseImage == "minimal":
 			in.Restart = model.RestartAlways
 		}
 		return l.Fleet.UpdateInstance(ctx, in)
@@ -147,7 +153,7 @@ func (o *operator) launch(ctx context.Context) {
 		Queue:     o.random.chance(0.4),
 		RequestID: fmt.Sprintf("%s/%d", o.name, o.requests),
 	}
-	in.Labels = model.Map{"request": in.RequestID}
+	in.Labels = model.Map{"request": in.RequestID, "pool": fmt.Sprint(o.requests % pools)}
 	if in.Image == "absent" && !in.Queue {
 		in.Image = "minimal"
 	}
@@ -161,6 +167,7 @@ func (o *operator) launch(ctx context.Context) {
 	case 1:
 		in.NodeID = &pick(o.random, o.c.nodes).name
 	}
+	o.makeSomeEphemeral(&in)
 	o.send(ctx, in)
 }
 
@@ -211,6 +218,9 @@ func (o *operator) instance(ctx context.Context, what string, do func(context.Co
 // mustAccept reports whether a request about an instance is valid for certain: an operator has launched it, and it runs.
 func mustAccept(i *model.Instance, what string) bool {
 	if i == nil || i.Labels["request"] == "" || i.Status != model.Running || i.Desired != model.WantRunning {
+		return false
+	}
+	if i.Ephemeral && (what == "restart" || what == "rescue") {
 		return false
 	}
 	return !i.Protected || !strings.HasPrefix(what, "terminate")

@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -63,6 +64,41 @@ func (o *operator) removeSeveral(ctx context.Context) {
 		}
 		return result.Services, result.Revision, nil
 	})
+}
+
+// pools is the number of values that the label pool has among the instances of operators.
+const pools = 4
+
+// terminateSeveral terminates a pool, or two named instances. No answer may have a protected instance or a replica.
+func (o *operator) terminateSeveral(ctx context.Context) {
+	const what = "terminate several"
+	in := model.TerminateInstancesInput{IDs: []model.InstanceID{o.anInstance(), o.anInstance()}}
+	if o.random.chance(0.5) {
+		in = model.TerminateInstancesInput{Selector: model.Map{"pool": fmt.Sprint(o.random.below(pools))}}
+	}
+	if o.random.chance(0.7) {
+		in.Acknowledge = []string{model.WarnFeedNameEmptied, model.WarnInstanceTerminated}
+	}
+	out, ok := retry(ctx, o, what, []model.Code{model.NotFound, model.Conflict},
+		func(ctx context.Context, l *serverRun) ([]*model.Instance, int64, error) {
+			result, err := l.Fleet.TerminateInstances(ctx, in)
+			if err != nil {
+				return nil, 0, err
+			}
+			return result.Instances, result.Revision, nil
+		})
+	if !ok {
+		return
+	}
+	for _, instance := range out.object {
+		o.c.note("%s: %s: %s is %s", o.name, what, instance.ID, instance.Status)
+		isSpared := instance.OwnerPath() != "" || instance.Protected && instance.Status != model.Terminated
+		lacksConsent := in.Selector != nil && !instance.Ephemeral && in.Acknowledge == nil
+		if isSpared || lacksConsent || !instance.Labels.Matches(in.Selector) {
+			o.c.fault("%s: %s has terminated %s", what, encoded(in), encoded(instance))
+		}
+		o.c.changeLog.recordAnswer(what, string(instance.ID), instance.Revision, instance)
+	}
 }
 
 // changeSeveral sends a request about several services. A selector must have matched each service of the answer, and

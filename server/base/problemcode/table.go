@@ -144,6 +144,7 @@ var table = map[model.ConditionName]row{
 	model.IngressFailed:       {traits: OfIngress},
 	model.IngressPortInUse:    {traits: OfIngress},
 	model.InstancesNotEnding:  {traits: SeenByServer},
+	model.LaunchesFailing:     {},
 	model.LinkRenamed:         {},
 	model.MissingVolume:       {traits: SeenByServer},
 	model.MountFull:           {},

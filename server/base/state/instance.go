@@ -2,7 +2,9 @@ package state
 
 import (
 	"cmp"
+	"encoding/binary"
 	"iter"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -10,8 +12,9 @@ import (
 const (
 	tableInstance table[model.Instance] = "instance"
 
-	byStatus  = "status"
-	byCloning = "cloning" // see PendingClones
+	byStatus   = "status"
+	byCloning  = "cloning"  // see PendingClones
+	byLifetime = "lifetime" // see ExpiredInstances
 )
 
 func instances() kind[model.InstanceID, model.Instance] {
@@ -63,8 +66,29 @@ func instanceIndexes() []*tableIndex {
 		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),
 		index(byCloning, cloningKey, optional),
 		index(byUnconfined, unconfinedKey, optional),
+		index(byLifetime, func(i *model.Instance) *model.Instance { return i }, expiryKey),
 		labelIndex(instanceLabels),
 	}
+}
+
+// expiryKey orders the instances whose lifetime still counts by its end.
+func expiryKey(i *model.Instance) []byte {
+	if i.ExpiresAt == nil || i.Desired == model.WantTerminated {
+		return nil
+	}
+	return binary.BigEndian.AppendUint64(nil, uint64(i.ExpiresAt.UnixMilli()))
+}
+
+// ExpiredInstances returns the instances that have reached their maxLifetime, and whose termination has not begun. It
+// ignores the scope.
+func ExpiredInstances(v View, now time.Time) (expired []*model.Instance) {
+	for i := range tableInstance.all(v, byLifetime) {
+		if i.ExpiresAt.After(now) {
+			break
+		}
+		expired = append(expired, i)
+	}
+	return expired
 }
 
 const byUnconfined = "unconfined"

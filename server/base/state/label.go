@@ -82,6 +82,19 @@ func ServicesWithLabels(v View, selector model.Map, from model.ServiceID) iter.S
 	}
 }
 
+// InstancesWithLabels walks the instances of the scope that have all labels of a selector, in order of their number and
+// including the terminated ones. The selector must not be empty.
+func InstancesWithLabels(v View, selector model.Map) iter.Seq[*model.Instance] {
+	return func(yield func(*model.Instance) bool) {
+		next := selectRows(v, tableInstance, instanceLabels, selector, "")
+		for instance := next(); instance != nil; instance = next() {
+			if v.Scope.SeesInstance(v, instance) && !yield(instance) {
+				return
+			}
+		}
+	}
+}
+
 // WalkServicesWith walks the services that have the labels of a selector, which may be empty, and that keep selects.
 func WalkServicesWith(v View, selector model.Map, keep func(*model.Service) bool) Walk {
 	if len(selector) == 0 {

@@ -67,8 +67,8 @@ func limitToNode(instance *model.Instance, node *model.Node) {
 	instance.Type = model.TypeFor(instance.CPULimit, instance.MemLimitMB)
 }
 
-// PlaceOnFreedMemory places the waiting instances that fit because others use less memory now, or because a replica
-// no longer needs its capacity. No commit marks that moment, so it has to be called regularly.
+// PlaceOnFreedMemory places the waiting instances that fit because others use less memory now, a replica no longer
+// needs its capacity, or an address has become free. No commit marks that moment, so it has to be called regularly.
 func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 	if !r.retriesWaiting.Swap(false) {
 		return

@@ -7,7 +7,7 @@ import (
 )
 
 // TakeNodeOut sets a node's status and returns the updated node. When the node leaves the registry, its instances
-// become LOST, and those being removed become TERMINATED.
+// become LOST, and those that are ephemeral or being removed become TERMINATED.
 func (r *Area) TakeNodeOut(
 	v View, w *Writes, n *model.Node, s model.NodeStatus, reason string,
 ) (after *model.Node) {
@@ -23,7 +23,7 @@ func (r *Area) TakeNodeOut(
 		}
 		lost := i.Clone()
 		lost.Reserved, lost.PID, lost.RestartAt = false, nil, nil
-		if i.Status == model.Terminating || base.EndsWithService(v, i.ID) {
+		if i.Status == model.Terminating || i.Ephemeral || base.EndsWithService(v, i.ID) {
 			lost.Desired = model.WantTerminated
 			r.MarkTerminated(lost, "its node "+string(n.ID)+" is gone")
 		} else {
@@ -34,9 +34,19 @@ func (r *Area) TakeNodeOut(
 	return after
 }
 
-// MarkTerminated sets i to TERMINATED.
+// MarkTerminated sets i to TERMINATED. An ephemeral instance keeps the reason for which its termination began, and
+// otherwise counts as lost.
 func (r *Area) MarkTerminated(i *model.Instance, reason string) {
 	at := state.Stamp(r.Opts.Now())
-	i.Status, i.StatusReason, i.TerminatedAt = model.Terminated, reason, &at
+	switch {
+	case !i.Ephemeral:
+		i.StatusReason = reason
+	case i.Status != model.Terminating:
+		i.Desired, i.StatusReason, i.EndedAt = model.WantTerminated, reason, &at
+		i.SetReasonCode(model.BecauseInstanceLost)
+	case i.EndedAt == nil:
+		i.EndedAt = &at
+	}
+	i.Status, i.TerminatedAt = model.Terminated, &at
 	i.Reserved, i.PID, i.DrainUntil = false, nil, nil
 }

@@ -87,6 +87,7 @@ func (r *Area) SettleRestore(ctx context.Context) error {
 				w.Node(n, "the database was restored: its drain was cancelled; drain it again, or uncordon it")
 			}
 		}
+		r.endEphemeralAfterRestore(v, w, last.Revision)
 		w.Condition(&model.Condition{
 			Name: model.Restored, Status: model.Holds, Since: state.Stamp(r.Opts.Now()),
 			Reason: fmt.Sprintf("the database was restored to revision %d (%s)",

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -12,6 +13,11 @@ import (
 func (r *Area) markMissing(v View, w *Writes, instance *model.Instance) {
 	if r.hasLostContainerSinceBackup(v, instance) {
 		r.markMountsUnknown(w, instance)
+		return
+	}
+	if instance.Ephemeral && instance.Desired != model.WantTerminated {
+		why := model.Reason{Code: model.BecauseInstanceLost, Text: "its node no longer has it"}
+		w.Assign(fleet.EndedEphemeral(instance, why, r.Opts.Now()), why.Text)
 		return
 	}
 	next := instance.Clone()

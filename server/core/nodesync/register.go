@@ -92,6 +92,7 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), agentRestarted(before, &in))
 		if hasRebooted(before, &in) {
 			discardReportsOn(w, after.UID)
+			r.endEphemeralAfterReboot(w, after.UID, in.Instances)
 		}
 		requestReport(w, after.UID, &in)
 		return nil

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/feedname"
 )
 
 // PlanRemoval returns the services that RemoveServices would remove, and its risks. It changes nothing.
@@ -91,9 +93,9 @@ func planRemoval(ctx context.Context, v View, input model.RemoveServicesInput) (
 			leaving = append(leaving, state.LiveServicesOf(v, service.InstanceID)...)
 		}
 	}
-	risks = summarizeRisks(risks, "%d instances would be terminated with their services",
+	risks = base.SummarizeRisks(risks, "%d instances would be terminated with their services",
 		"leave those services out, or stop them instead")
-	return &model.ServicePlan{Services: services, Warnings: append(risks, emptiedNameRisks(v, leaving)...)}, nil
+	return &model.ServicePlan{Services: services, Warnings: append(risks, feedname.EmptiedRisks(v, leaving)...)}, nil
 }
 
 // findToRemove returns the service or the lost lease with an id or name.

@@ -4,6 +4,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/compare"
 )
 
 // The functions of this file do for answers without a type, such as settings and changes, what the directive @sensitive
@@ -72,7 +73,7 @@ func changesWithoutArguments(before, after *model.Release) []model.FieldChange {
 // hiddenSettings returns the settings of a release that have arguments, as text without those arguments.
 func hiddenSettings(release *model.Release) map[string]string {
 	hidden, plain := map[string]string{}, releaseSettings(release)
-	for _, change := range differences(plain, releaseSettings(releaseWithoutArguments(release))) {
+	for _, change := range compare.Settings(plain, releaseSettings(releaseWithoutArguments(release))) {
 		hidden[change.Field] = change.To
 	}
 	return hidden

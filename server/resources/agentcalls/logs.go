@@ -62,6 +62,9 @@ func (c *readers) leave(uid model.NodeUID) {
 // InstanceLogs passes the console output of an instance to yield, piece by piece. Without Follow it ends at the present
 // end of the log, with Follow when the instance is terminated. The last piece has End set. UNAVAILABLE: the node cannot
 // be reached; continue later after the place of the last piece.
+//
+// The log of an ephemeral instance ends as soon as the server has the result of its command, and outlasts the instance
+// for model.EphemeralLogTTL. If the node no longer has that log, the last piece has Incomplete set.
 func (r *Area) InstanceLogs(
 	ctx context.Context, in model.InstanceLogsInput, yield func(*model.LogPiece) error,
 ) error {
@@ -73,7 +76,7 @@ func (r *Area) InstanceLogs(
 	if err != nil {
 		return err
 	}
-	if i == nil || i.Status == model.Terminated {
+	if i == nil || !mayHaveLog(i) {
 		return model.Errorf(model.NotFound,
 			"there is no instance %q, or it was terminated and its log deleted: see the list of instances", in.ID)
 	}
@@ -83,8 +86,14 @@ func (r *Area) InstanceLogs(
 			after, i.ID, i.Generation)
 	}
 	in.ID = i.ID
+	if i.Ephemeral && after == nil && in.Tail == nil {
+		// From the first byte, so that Skipped counts what a short command has printed and the node has dropped.
+		after = &model.LogPlace{Generation: i.Generation}
+	}
 	return r.readLog(ctx, &logReader{in: in, yield: yield}, after)
 }
+
+func mayHaveLog(i *model.Instance) bool { return i.Status != model.Terminated || i.Ephemeral }
 
 // ServiceLogs does the same as InstanceLogs for the standard output and error of a service. With Follow it ends when
 // the service is removed.
@@ -140,6 +149,7 @@ type logReader struct {
 	stop    int64          // the offset at which a stream without Follow ends; below 0: not known yet
 	partial bool           // the last answer contained only the beginning of a character
 	missing bool           // output of earlier generations may be missing before the next piece
+	isRead  bool           // the instance is ephemeral, and all output of its only run was read
 }
 
 // run reads until the log ends.
@@ -160,11 +170,12 @@ func (l *logReader) run(ctx context.Context) error {
 			}
 		}
 		more, err := l.step(ctx, i)
+		hasResult := l.isRead && i.EndedAt != nil // the follower can ask for the exit code at once
 		switch {
 		case err != nil:
 			return err
 		case more:
-		case !l.in.Follow:
+		case !l.in.Follow, hasResult, i.Status == model.Terminated:
 			return l.end()
 		default:
 			idle = revision
@@ -177,7 +188,7 @@ func (l *logReader) run(ctx context.Context) error {
 func (l *logReader) source() (*model.Instance, int64) {
 	v := l.r.View()
 	i := v.AnyInstance(l.in.ID)
-	if i == nil || i.Status == model.Terminated {
+	if i == nil || !mayHaveLog(i) {
 		return nil, 0
 	}
 	if l.service == "" {
@@ -202,14 +213,23 @@ func (l *logReader) end() error {
 
 // step reads one part of the log and yields it. It returns false when there is no more data until the instance changes.
 func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err error) {
-	if i.NodeUID == "" && i.Status == model.Pending {
+	if l.isRead {
+		return false, nil
+	}
+	if i.NodeUID == "" && (i.Status == model.Pending || i.Ephemeral) {
 		return false, l.pinTail(0)
+	}
+	if n := l.r.View().NodeByUID(i.NodeUID); i.Status == model.Terminated && (n == nil || !n.Live()) {
+		l.missing = true
+		return false, nil
 	}
 	answer, err := l.ask(ctx, i)
 	if err != nil {
 		return false, err
 	}
 	if answer.Code != nil && *answer.Code == model.NotFound {
+		hasRun := i.StartedAt != nil || i.ExitCode != nil || i.Output != ""
+		l.missing = l.missing || (i.Ephemeral && hasRun)
 		return false, l.pinTail(0)
 	}
 	if answer.Code != nil {
@@ -224,6 +244,7 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 		l.place.Offset, l.stop, l.missing = 0, -1, true
 		return true, nil
 	case answer.Ended:
+		l.isRead = i.Ephemeral && l.service == ""
 		return false, l.pinTail(answer.Offset)
 	case len(answer.Data) == 0:
 		if err := l.pinTail(answer.Offset); err != nil {

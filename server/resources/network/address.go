@@ -3,6 +3,7 @@ package network
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
@@ -83,34 +84,68 @@ func (r *Area) FreeAddress(v View, n *model.Node, others map[string]bool) string
 }
 
 // FreeAddressFor is FreeAddress for the app with a path, which also gets addresses that nodes still know as its own.
+//
+// Short-lived instances could use up all addresses of a node within AddressRest. So if no address is free, the result
+// is the one that has rested longest among those of ephemeral instances without services. No client of the discovery
+// feed can know such an address.
 func (r *Area) FreeAddressFor(v View, n *model.Node, app string, others map[string]bool) string {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil {
 		return ""
 	}
-	now, stale := r.Opts.Now(), r.staleCopies()
-	var taken [256]bool                             // by the last byte
-	for holder := range v.NodesInSubnet(n.Subnet) { // the node, and its records from before it was forgotten
-		for i := range v.InstancesOn(holder.UID) {
-			rested := i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.Opts.AddressRest
-			addr, _ := netip.ParseAddr(i.Addr) // no subnet contains an invalid one
-			if subnet.Contains(addr) && (!rested || stale.hold(useBy(i), app)) {
-				taken[addr.As4()[3]] = true
-			}
-		}
-	}
+	stale := r.staleCopies()
+	uses := r.addressUses(v, subnet, func(i *model.Instance) bool { return stale.hold(useBy(i), app) })
+	spare, spareSince := "", time.Time{}
 	addr := subnet.Addr().Next() // the node's own
 	for range AddressesPerNode {
 		addr = addr.Next()
-		if taken[addr.As4()[3]] {
+		present := uses[addr.As4()[3]]
+		if present.isTaken {
 			continue
 		}
 		text := addr.String()
-		if use := storedUse(v, text); !others[text] && !stale.hold(use, app) && !r.rests(use) {
+		if use := storedUse(v, text); others[text] || stale.hold(use, app) || r.rests(use) {
+			continue
+		}
+		if present.spareSince.IsZero() {
 			return text
 		}
+		if spare == "" || present.spareSince.Before(spareSince) {
+			spare, spareSince = text, present.spareSince
+		}
 	}
-	return ""
+	return spare
+}
+
+// presentUse says how the listed instances use an address. The zero value means that the address is free.
+type presentUse struct {
+	isTaken    bool
+	spareSince time.Time // when an ephemeral instance without services left the address, which still rests
+}
+
+// addressUses returns the uses of the addresses in a subnet, by their last byte. isKnown reports whether a node still
+// knows the address of a terminated instance.
+func (r *Area) addressUses(v View, subnet netip.Prefix, isKnown func(*model.Instance) bool) (uses [256]presentUse) {
+	now := r.Opts.Now()
+	for holder := range v.NodesInSubnet(subnet.String()) { // the node, and its records from before it was forgotten
+		for i := range v.InstancesOn(holder.UID) {
+			addr, _ := netip.ParseAddr(i.Addr) // no subnet contains an invalid one
+			if !subnet.Contains(addr) {
+				continue
+			}
+			use := &uses[addr.As4()[3]]
+			switch {
+			case i.TerminatedAt == nil || isKnown(i):
+				use.isTaken = true
+			case now.Sub(*i.TerminatedAt) >= r.Opts.AddressRest:
+			case !i.Ephemeral || len(v.ServicesOf(i.ID)) > 0:
+				use.isTaken = true
+			case i.TerminatedAt.After(use.spareSince):
+				use.spareSince = *i.TerminatedAt
+			}
+		}
+	}
+	return uses
 }
 
 // RenewAddress gives an instance an address of its node's present network, if its address belongs to another network.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/keptlog"
 	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
@@ -63,6 +64,7 @@ type Traffic interface {
 // Options configures a Part. All fields but Requests and Streams are required.
 type Options struct {
 	ID       model.NodeID
+	StateDir string
 	Driver   driver.Driver
 	Requests Requests
 	Streams  Streams
@@ -78,16 +80,25 @@ type Part struct {
 	o          Options
 	connectDue loop.Signal
 	sessions   sync.WaitGroup
+	keptLogs   *keptlog.Store
 
 	mu       sync.Mutex
 	hangUp   func()    // closes the connection; nil: there is none
 	openedAt time.Time // of the last connection
 	isLost   bool      // that connection has ended
+	// machineChanged is closed and replaced when a machine may have started or ended.
+	machineChanged chan struct{}
 }
 
 // New returns a Part. Run starts its work.
 func New(node Node, o Options) *Part {
-	return &Part{node: node, o: o, connectDue: loop.NewSignal()}
+	return &Part{
+		node:           node,
+		o:              o,
+		connectDue:     loop.NewSignal(),
+		keptLogs:       keptlog.New(o.StateDir, model.EphemeralLogTTL),
+		machineChanged: make(chan struct{}),
+	}
 }
 
 // Run answers requests and trims logs until ctx ends. It returns nil after all sessions have ended.
@@ -95,6 +106,7 @@ func (p *Part) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { p.serveRequests(ctx) })
 	loops.Go(func() { p.trimAppLogs(ctx) })
+	loops.Go(func() { p.keptLogs.Run(ctx) })
 	loops.Wait()
 	p.sessions.Wait()
 	return nil

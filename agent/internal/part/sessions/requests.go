@@ -10,7 +10,6 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/protocol/agentport"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -106,13 +105,13 @@ func (p *Part) answerTo(ctx context.Context, logs driver.Logs, request model.Age
 // another generation on its disk has the log.
 func (p *Part) answerLog(ctx context.Context, logs driver.Logs, r model.LogRequest) model.AgentAnswerInput {
 	generation := int64(0) // the requested one
-	part, err := readLog(ctx, logs, r)
+	part, err := p.readLog(ctx, logs, r)
 	if !r.AcrossStarts {
 		part.FirstGeneration = 0
 	} else if errors.Is(err, driver.ErrNotFound) {
 		if other := p.newestOnDiskOf(ctx, r.Machine); other.Machine != "" && other.Machine != r.Machine {
 			r.Machine, generation = other.Machine, other.Generation
-			part, err = readLog(ctx, logs, r)
+			part, err = p.readLog(ctx, logs, r)
 		}
 	}
 	if errors.Is(err, driver.ErrNotFound) {
@@ -168,31 +167,4 @@ func answerOrError(answer model.AgentAnswerInput, err error) model.AgentAnswerIn
 
 func unanswered(code model.Code, message string) model.AgentAnswerInput {
 	return model.AgentAnswerInput{Code: &code, Message: message}
-}
-
-// readLog reads a part of a log. If the request says so, it waits up to logWait for output.
-func readLog(ctx context.Context, logs driver.Logs, r model.LogRequest) (driver.LogPart, error) {
-	read := driver.LogRead{Offset: r.Offset, Tail: r.Tail, Limit: max(1, min(r.Limit, model.MaxLogData))}
-	looks := delay.Backoff{First: firstLook, Max: longestLook}
-	until := time.Now().Add(logWait)
-	for {
-		part, err := readPart(ctx, logs, r, read)
-		if err != nil || len(part.Data) > 0 || part.Ended || !r.Wait || time.Now().After(until) ||
-			!delay.Sleep(ctx, looks.Next()) {
-			return part, err
-		}
-		read.Offset = part.Offset // a tail is resolved only once
-	}
-}
-
-// readPart reads a part of the log of a machine, or of a process in it.
-func readPart(ctx context.Context, logs driver.Logs, r model.LogRequest, read driver.LogRead) (driver.LogPart, error) {
-	if r.Process == "" {
-		return logs.ReadLog(ctx, r.Machine, read)
-	}
-	processes, ok := logs.(driver.ProcessLogs)
-	if !ok {
-		return driver.LogPart{}, driver.ErrNotFound
-	}
-	return processes.ReadProcessLog(ctx, driver.ProcessRef{Machine: r.Machine, Name: r.Process}, read)
 }

@@ -98,6 +98,7 @@ func (m Machine) judge(res Result, oom bool) Ending {
 	default:
 		e.setReason(model.BecauseExited, strconv.Itoa(*e.Code))
 	}
+	e.NotCreated = e.ReasonCode == model.BecauseStartFailed && !res.Ready
 	return e
 }
 

@@ -106,6 +106,7 @@ type Ending struct {
 	Ended  time.Time `json:"ended"`
 	// ReasonCode is missing in the records of older supervisors.
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
+	NotCreated bool             `json:"notCreated,omitempty"` // see driver.Status
 }
 
 // Record reads the record of the launch.

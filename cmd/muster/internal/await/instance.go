@@ -32,6 +32,9 @@ func (g InstanceGoal) judge(i *client.Instance) kit.Verdict {
 	if i == nil {
 		return kit.VerdictOf(g == InstanceTerminated)
 	}
+	if i.Ephemeral && i.Desired == model.WantTerminated {
+		return g.judgeEphemeralEnd(i)
+	}
 	switch i.Status {
 	case model.InstanceStatus(g):
 		return kit.Reached
@@ -58,6 +61,18 @@ func (g InstanceGoal) judge(i *client.Instance) kit.Verdict {
 	return kit.Undecided
 }
 
+// judgeEphemeralEnd is judge for an ephemeral instance whose termination has begun. Every stop terminates such an
+// instance, and a command that exited with 0 has succeeded, even if its run was never observed.
+func (g InstanceGoal) judgeEphemeralEnd(i *client.Instance) kit.Verdict {
+	switch {
+	case g == InstanceRunning:
+		return kit.VerdictOf(i.ExitCode != nil && *i.ExitCode == 0)
+	case i.Status == model.Terminated:
+		return kit.Reached
+	}
+	return kit.Undecided
+}
+
 // InstanceWait is a goal for an instance, with the time allowed to reach it.
 type InstanceWait struct {
 	Goal    InstanceGoal
@@ -73,6 +88,13 @@ func Instance(
 	defer cancel()
 	outcome, present := kit.Undecided, false
 	each := func(e client.Event) error {
+		if i.Ephemeral && e.Type == model.EventSynced && !present {
+			// It has ended before the watch began, and a watch does not list terminated instances.
+			var err error
+			if e.Instance, err = api.Instance(ctx, i.ID); err != nil {
+				return err
+			}
+		}
 		switch {
 		case e.Instance != nil:
 			i, present = e.Instance, true

@@ -30,6 +30,9 @@ signal number if a signal killed it. Otherwise:
   126  the command could not be run
   127  the command was not found
 
+muster instance launch --attach exits with the exit code of the command, or with 125 if
+the command has none.
+
 An error goes to standard error, as muster: PROBLEM; NEXT STEP. Other lines can come
 before or after it.
 `

@@ -38,10 +38,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			use: "restart", short: "Stop an instance and start it again", goal: await.InstanceRunning,
 			call: (*client.Client).RestartInstance,
 		}),
-		verbCommand(cli, verb{
-			use: "terminate", also: []string{"remove"}, short: "Delete an instance and its disk, but not its volumes",
-			goal: await.InstanceTerminated, call: terminateWithNotes(cli),
-		}),
+		terminateCommand(cli),
 		verbCommand(cli, verb{
 			use: "rescue", short: "Restart an instance once without its programs, to repair it",
 			goal: await.InstanceRunning,
@@ -51,6 +48,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		updateCommand(cli), instanceLabelCommand(cli), instanceAdoptCommand(cli),
 	)
 	cli.SetCompletion("INSTANCE", completeInstances)
+	cli.SetCompletion("INSTANCE...", completeInstances)
 	cli.SetCompletion("TYPE", kit.CompleteWords(spec.InstanceTypes()...))
 	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords(model.InstanceStatuses()...))
 	cli.SetCompletionIn(c, "--filter", newFilterFlags().CompleteTerms)
@@ -60,7 +58,6 @@ func Command(cli *kit.CLI) *cobra.Command {
 // verb is a command that changes the state of one instance.
 type verb struct {
 	use, short string
-	also       []string // aliases
 	goal       await.InstanceGoal
 	call       verbCall
 }
@@ -71,7 +68,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 	var w kit.WaitFlags
 	var yes bool
 	c := &cobra.Command{
-		Use: v.use + " INSTANCE", Aliases: v.also, Short: v.short, Args: kit.ExactArgs(1, kit.InstanceArgument),
+		Use: v.use + " INSTANCE", Short: v.short, Args: kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {

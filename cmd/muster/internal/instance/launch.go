@@ -2,6 +2,7 @@ package instance
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"time"
 
@@ -31,6 +32,10 @@ If the server does not have the --image, it pulls the image from its registry. T
 instance runs the entrypoint and the command of such an image. To run another command,
 write it after --.
 
+An --ephemeral instance runs its command once, and is terminated when the command ends.
+--attach then prints the output, and exits with the command's exit code, or with 125 if
+the command could not start or did not exit by itself. Ctrl-C terminates the instance.
+
 --file reads the settings from YAML, with the field names of LaunchInstanceInput in the
 GraphQL schema. Write cpus, memory and disk as you would for the flags. Flags override
 the file, except that volumes, labels and environment variables are added to those in
@@ -41,6 +46,7 @@ const launchExamples = `  muster instance launch --type NANO --wait
   muster instance launch --persistent --image debian --name dev --wait
   muster instance launch --type SMALL --image nginx --wait
   muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
+  muster instance launch --image alpine --ephemeral --max-lifetime 1h --attach -- ./test.sh
   muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
   muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m
   muster instance launch --cpus 1.5 --memory 3G --disk 10G --label team=shop
@@ -52,8 +58,10 @@ type launchFlags struct {
 	env                   spec.Environment
 	queueTimeout          time.Duration
 	lifeCycle             lifeCycleFlags
+	once                  ephemeralFlags
 	firstBoot             firstBootFlags
 	userNamespace, yes    bool
+	ifMissing             bool
 	root                  rootFlags
 	domains               domainFlags
 	wait                  kit.WaitFlags
@@ -75,42 +83,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			planned := planLaunchMounts(c.Context(), api, input)
-			if !l.yes {
-				if err := confirmMounts(c.Context(), cli, planned); err != nil {
-					return err
-				}
-			}
-			var warnings []model.Warning
-			launch := func() (instance *client.Instance, err error) {
-				instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
-				return instance, err
-			}
-			instance, err := imagepull.CallAfterPull(c.Context(), cli, api, input.Image, launch)
-			if err != nil {
-				return l.origin.ExplainError(err)
-			}
-			noteKeptLogins(cli, input)
-			consent.PrintWarnings(cli, warnings)
-			if len(instance.Volumes)+len(input.Hosts) > 0 {
-				printLaunchWarnings(c.Context(), cli, api, instance.ID, planned)
-			}
-			noteMissingSystemd(c.Context(), cli, api, input)
-			booted, err := awaitAndPrint(c.Context(), cli, api, instance, newWait(l.wait, await.InstanceRunning))
-			if err != nil {
-				return err
-			}
-			if l.wait.Wanted && len(input.Hosts) > 0 {
-				printAddresses(c.Context(), cli, api, instance.ID)
-			}
-			if !l.wait.Wanted || input.UserData == "" {
-				return nil
-			}
-			return checkUserData(c.Context(), cli, api, instance, booted)
+			return l.launch(c.Context(), cli, input)
 		},
 	}
 	f := c.Flags()
@@ -125,13 +98,64 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 		"idempotency `KEY`: a repeated request with the same key returns the same instance; if unset, random")
 	f.BoolVar(&l.userNamespace, "user-namespace",
 		false, spec.UserNamespaceUsage+"; the default with a system image")
+	f.BoolVar(&l.ifMissing, "if-missing", false,
+		"if an instance has the --name, print how it differs instead of launching another")
 	f.BoolVarP(&l.yes, "yes", "y", false, yesUsage)
 	l.lifeCycle.declare(f)
+	l.once.declare(f)
 	l.firstBoot.declare(f)
 	l.root.declare(f)
 	l.domains.declare(f)
 	l.wait.Declare(f)
 	return c
+}
+
+// launch sends the request, and prints its result.
+func (l *launchFlags) launch(ctx context.Context, cli *kit.CLI, input model.LaunchInstanceInput) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	planned := planLaunchMounts(ctx, api, input)
+	if !l.yes {
+		if err := confirmMounts(ctx, cli, planned); err != nil {
+			return err
+		}
+	}
+	launchCtx := ctx
+	if l.once.attach { // after Ctrl-C, the answer says which instance to terminate
+		launchCtx = context.WithoutCancel(ctx)
+	}
+	var outcome client.Outcome
+	launch := func() (instance *client.Instance, err error) {
+		instance, outcome, err = api.LaunchInstanceWithOutcome(launchCtx, input)
+		return instance, err
+	}
+	instance, err := imagepull.CallAfterPull(ctx, cli, api, input.Image, launch)
+	if err != nil {
+		return l.origin.ExplainError(err)
+	}
+	noteKeptLogins(cli, input)
+	consent.PrintWarnings(cli, outcome.Warnings)
+	consent.PrintDifferences(cli, instance.Name, instance.ID, outcome.Differences)
+	if len(instance.Volumes)+len(input.Hosts) > 0 {
+		printLaunchWarnings(ctx, cli, api, instance.ID, planned)
+	}
+	noteMissingSystemd(ctx, cli, api, input)
+	if l.once.attach {
+		return attach(ctx, cli, api, instance)
+	}
+	booted, err := awaitAndPrint(ctx, cli, api, instance, newWait(l.wait, await.InstanceRunning))
+	if err != nil {
+		return err
+	}
+	if l.wait.Wanted && len(input.Hosts) > 0 {
+		printAddresses(ctx, cli, api, instance.ID)
+	}
+	if !l.wait.Wanted || input.UserData == "" {
+		return nil
+	}
+	return checkUserData(ctx, cli, api, instance, booted)
 }
 
 // input merges the file and the flags into the input of the API. It always sets a request id, so that the client can
@@ -146,6 +170,7 @@ func (l *launchFlags) input(
 		}
 		in.Acknowledge = nil // only --acknowledge and the terminal accept risks
 	}
+	in.IfMissing = in.IfMissing || l.ifMissing
 	if f.Changed("user-namespace") {
 		in.UserNamespace = &l.userNamespace
 	}
@@ -161,6 +186,9 @@ func (l *launchFlags) input(
 		return in, err
 	}
 	if err := l.lifeCycle.applyTo(f, &in); err != nil {
+		return in, err
+	}
+	if err := l.once.applyTo(f, &in); err != nil {
 		return in, err
 	}
 	if err := l.firstBoot.applyTo(&in); err != nil {

@@ -210,6 +210,12 @@ func settingFields(i *client.Instance) (fields []string) {
 	if i.Protected {
 		fields = append(fields, "protected", "yes")
 	}
+	if i.Ephemeral {
+		fields = append(fields, "ephemeral", "yes", "expires", output.FormatOptionalTime(i.ExpiresAt))
+	}
+	if i.MaxLifetime != nil {
+		fields = append(fields, "max lifetime", output.FormatDuration(*i.MaxLifetime))
+	}
 	if i.Nesting {
 		fields = append(fields, "nesting", "yes")
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
@@ -42,36 +41,11 @@ func Print(ctx context.Context, cli *kit.CLI, of Source, o client.LogOptions, fl
 	if naming.IsAppID(of.ID) || flags.lineFlags != (lineFlags{}) {
 		return printAppLogs(ctx, cli, api, of.ID, o, flags)
 	}
-	lost := false
+	printer := NewPrinter(cli, of.ID, flags.Raw)
 	if o.Follow {
-		o.OnDisconnect = func(err error, _ time.Duration) {
-			if !lost {
-				cli.Notify("%s; reconnecting", cli.DescribeDisconnect(err))
-			}
-			lost = true
-		}
+		o.OnDisconnect = printer.NoteDisconnect
 	}
-	raw := flags.Raw || !output.IsTerminal(cli.Std.Out)
-	generation, dropped, said := int64(0), int64(0), time.Time{}
-	err = readLogs(ctx, api, of, o, func(p model.LogPiece) error {
-		if lost {
-			cli.Notify("reconnected")
-		}
-		lost = false
-		if generation != 0 && p.Generation != generation {
-			cli.Notify("%s restarted", output.OneLine(of.ID))
-		}
-		generation = p.Generation
-		if p.Incomplete {
-			cli.Notify("output of earlier runs of %s may be missing: the node no longer has it", output.OneLine(of.ID))
-		}
-		dropped += p.Skipped
-		if dropped > 0 && (p.End || time.Since(said) > time.Second) { // at most once a second
-			cli.Notify("%d bytes are missing: the node no longer has them", dropped)
-			dropped, said = 0, time.Now()
-		}
-		return printPiece(cli, p, raw)
-	})
+	err = readLogs(ctx, api, of, o, printer.Print)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}

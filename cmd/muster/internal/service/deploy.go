@@ -48,6 +48,7 @@ const deployExamples = `  muster service deploy web --type NANO --url https://ex
 
 func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 	var d spec.ServiceFlags
+	var ifMissing bool
 	c := &cobra.Command{
 		Use: "deploy [NAME] [-- COMMAND...]", Short: "Deploy a service into an instance",
 		Long:    fmt.Sprintf(deployLong, spec.DescribeChecks(false)),
@@ -62,6 +63,7 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			input.IfMissing = input.IfMissing || ifMissing
 			if err := spec.ReadSecrets(&d.Origin, d.File, input.Runtime.Secrets); err != nil {
 				return err
 			}
@@ -83,9 +85,13 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			}
 			ctx := c.Context()
 			service, err := imagepull.CallAfterPull(ctx, cli, api, input.Image, func() (*client.Service, error) {
-				service, warnings, err := api.DeployServiceWithWarnings(c.Context(), input)
-				consent.PrintWarnings(cli, warnings)
-				return service, err
+				service, outcome, err := api.DeployServiceWithOutcome(c.Context(), input)
+				if err != nil {
+					return nil, err
+				}
+				consent.PrintWarnings(cli, outcome.Warnings)
+				consent.PrintDifferences(cli, service.Name, service.ID, outcome.Differences)
+				return service, nil
 			})
 			if err != nil {
 				return d.Origin.ExplainError(err)
@@ -95,5 +101,7 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	d.Declare(c.Flags())
+	c.Flags().BoolVar(&ifMissing, "if-missing", false,
+		"if a deployed service has the name, print how it differs instead of deploying another")
 	return c
 }

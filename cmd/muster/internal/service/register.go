@@ -108,14 +108,14 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return err
 	}
-	service, err := api.RegisterService(ctx, one.Input)
+	service, err := sendRegistration(ctx, cli, api, one.Input)
 	if err != nil {
 		return one.Origin.ExplainError(err)
 	}
 	await.FirstAnswer(ctx, api, service)
 	printWarnings(ctx, cli, api, service)
 	noteChanges(cli, one.Input, previous[service.ID], service)
-	noteSettings(cli, one.Input, service)
+	noteIfUnchecked(cli, service)
 	noteName(ctx, cli, api, one.Input, service)
 	return finishService(ctx, cli, api, service, wait)
 }

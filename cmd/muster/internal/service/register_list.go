@@ -52,7 +52,7 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o 
 			applied = append(applied, service)
 			printWarnings(ctx, cli, api, service)
 			noteChanges(cli, one.Input, previous[service.ID], service)
-			noteSettings(cli, one.Input, service)
+			noteIfUnchecked(cli, service)
 			continue
 		}
 		failures = append(failures, err)

@@ -79,7 +79,7 @@ func applyItem(
 	ctx context.Context, cli *kit.CLI, api *client.Client, input model.RegisterServiceInput, old *client.Service,
 ) (*client.Service, error) {
 	if old == nil {
-		return api.RegisterService(ctx, input)
+		return sendRegistration(ctx, cli, api, input)
 	}
 	moved, err := api.UpdateService(ctx, input.AsUpdate(old.ID))
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
@@ -14,12 +15,22 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// noteSettings says if a registered service has no check, or other settings than were asked for.
-func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *client.Service) {
-	if ignored := spec.DifferingSettings(input, service); input.IfMissing && len(ignored) > 0 {
-		cli.Notify("%s (%s) is already registered, and keeps its previous %s; --replace applies the new settings",
-			service.Name, service.ID, output.JoinWords(ignored, "and"))
+// sendRegistration registers a service, and says if --if-missing has found one with other settings.
+func sendRegistration(
+	ctx context.Context, cli *kit.CLI, api *client.Client, input model.RegisterServiceInput,
+) (*client.Service, error) {
+	service, outcome, err := api.RegisterServiceWithOutcome(ctx, input)
+	if err != nil {
+		return nil, err
 	}
+	if len(outcome.Differences) > 0 {
+		consent.PrintDifferences(cli, service.Name, service.ID, outcome.Differences)
+		cli.Notify("to apply the requested settings, use --replace instead of --if-missing")
+	}
+	return service, nil
+}
+
+func noteIfUnchecked(cli *kit.CLI, service *client.Service) {
 	if len(service.Checks) == 0 {
 		cli.Notify("%s has no check, so muster will not notice when it fails", service.Name)
 	}

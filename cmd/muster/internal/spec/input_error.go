@@ -61,7 +61,7 @@ func FlagOfField(field string) (flag, below string) {
 		"image": "--image", "volumes": "--volume", "labels": "--label", "setLabels": "--label",
 		"sshKeys": "--ssh-key", "userData": "--user-data", "rootVolume": "--root", "removeVolumes": "--remove-volume",
 		"temporaryVolumes": "--temporary-volume", "acknowledge": "--acknowledge",
-		"nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
+		"nodeSelector": "--selector", "queueTimeout": "--queue-timeout", "maxLifetime": "--max-lifetime",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
 		"drainFor": "--drain-for", "ports": "--publish",
 		"restart": "--restart", "restart.attempts": "--restart-attempts", "restart.window": "--restart-window",
@@ -73,7 +73,7 @@ func FlagOfField(field string) (flag, below string) {
 		"backupKeep": "--backup-keep", "backupKeepDays": "--backup-keep-days", "backupPause": "--backup-pause",
 		"alerts": "--alerts", "alertAfter": "--alert-after",
 		"beforeBackup": "--before-backup", "afterBackup": "--after-backup", "verifyEvery": "--verify-every",
-		"skipImageCheck": "--skip-image-check",
+		"skipImageCheck": "--skip-image-check", "ifMissing": "--if-missing",
 	}
 	for _, s := range runtimeSettings() {
 		flags[s.field] = "--" + s.flag

@@ -90,6 +90,9 @@ func measureContainers(s settings, dir string) {
 	if s.jobs.MatchString("build") { // before the jobs that leave containers running
 		measureBuilds(results, dev, podman, s.rounds)
 	}
+	if s.jobs.MatchString("ephemeral") {
+		measureEphemeralRuns(results, podmanRun, s.rounds*launchesEachRound)
+	}
 	if s.jobs.MatchString("log") {
 		measureLogs(results, dev, podman, podmanRun, s.rounds)
 	}
@@ -125,11 +128,28 @@ func measureLaunches(results *table, podmanRun string, launches int) {
 	}
 }
 
+// measureEphemeralRuns records the time from the start of a command line until it exits with the code of `true`.
+func measureEphemeralRuns(results *table, podmanRun string, runs int) {
+	const roomy = "--cpus 1 --memory 64M" // a low limit would throttle the start
+	podmanRun = strings.Replace(podmanRun, "--detach", "--rm", 1)
+	times := map[string][]float64{}
+	for range runs {
+		times["muster"] = append(times["muster"],
+			execute("./muster instance launch --image web %s --ephemeral --attach -- true", roomy))
+		times["podman"] = append(times["podman"], execute("%s %s web true", podmanRun, roomy))
+	}
+	for _, engine := range []string{"muster", "podman"} {
+		all := times[engine]
+		results.add("run `true` and remove the container", engine, "%.0f ms, at best %.0f", median(all), slices.Min(all))
+	}
+}
+
 // preparePodman builds the image web, saves it in the directory image, and returns podman with its flags, and
 // the command that starts a container.
 func preparePodman(dir string) (podman, run string) {
 	execute("install -D /bin/busybox files/bin/httpd")
 	execute("ln -s httpd files/bin/sh")
+	execute("ln -s httpd files/bin/true")
 	execute("tar -cf files.tar -C files .")
 	podman = "podman --root " + dir + "/podman --storage-driver overlay --runtime runc --cgroup-manager cgroupfs " +
 		"--events-backend file --network-config-dir " + dir + "/networks"

@@ -83,7 +83,7 @@ func main() {
 		}
 	}
 	results.print(os.Stdout)
-	if slices.ContainsFunc([]string{"launch", "outage", "build", "log", "checked"}, s.jobs.MatchString) {
+	if slices.ContainsFunc([]string{"launch", "ephemeral", "outage", "build", "log", "checked"}, s.jobs.MatchString) {
 		runContainersIsolated()
 	}
 }

@@ -34,6 +34,8 @@ export type LaunchInstanceInput = {
   userData?: string | null | undefined;
   ifMissing?: boolean | null | undefined;
   nesting?: boolean | null | undefined;
+  ephemeral?: boolean | null | undefined;
+  maxLifetime?: string | null | undefined;
   acknowledge?: Array<string> | null | undefined;
   hosts?: Array<HostInput> | null | undefined;
 };
@@ -115,6 +117,12 @@ export type UpdateInstanceInput = {
   acknowledge?: Array<string> | null | undefined;
   hosts?: Array<HostInput> | null | undefined;
   removeHosts?: Array<string> | null | undefined;
+};
+
+export type TerminateInstancesInput = {
+  ids?: Array<string | number> | null | undefined;
+  selector?: Record<string, string> | null | undefined;
+  acknowledge?: Array<string> | null | undefined;
 };
 
 export type ServiceStatus =
@@ -846,6 +854,23 @@ export type RootBackupsQuery = {
   volumeRecord: { backups: Array<{ id: string; at: string; foreign: boolean; former: boolean }> } | null;
 };
 
+export type PlanInstanceTerminationQueryVariables = Exact<{
+  selector: Record<string, string>;
+}>;
+
+export type PlanInstanceTerminationQuery = {
+  planInstanceTermination: {
+    instances: Array<{ id: string; name: string }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string; risk: string }>;
+  } | null;
+};
+
+export type TerminateInstancesMutationVariables = Exact<{
+  input: TerminateInstancesInput;
+}>;
+
+export type TerminateInstancesMutation = { terminateInstances: { instances: Array<{ id: string }> | null } | null };
+
 export type NodesWithLabelsQueryVariables = Exact<{
   labels: Record<string, string>;
   after?: string | null | undefined;
@@ -1333,6 +1358,11 @@ export type InstancePageQuery = {
     capabilities: Array<string>;
     rescue: boolean;
     nesting: boolean;
+    ephemeral: boolean;
+    maxLifetime: string | null;
+    expiresAt: string | null;
+    exitCode: number | null;
+    output: string;
     sshKeys: Array<string>;
     rootVolume: string;
     reasonCode: string;
@@ -1582,7 +1612,9 @@ export type InstanceLogsSubscriptionVariables = Exact<{
   tail?: number | null | undefined;
 }>;
 
-export type InstanceLogsSubscription = { piece: { text: string; place: string; skipped: number } | null };
+export type InstanceLogsSubscription = {
+  piece: { text: string; place: string; skipped: number; incomplete: boolean; end: boolean } | null;
+};
 
 export type ServiceLogsSubscriptionVariables = Exact<{
   id: string | number;
@@ -1590,7 +1622,9 @@ export type ServiceLogsSubscriptionVariables = Exact<{
   tail?: number | null | undefined;
 }>;
 
-export type ServiceLogsSubscription = { piece: { text: string; place: string; skipped: number } | null };
+export type ServiceLogsSubscription = {
+  piece: { text: string; place: string; skipped: number; incomplete: boolean; end: boolean } | null;
+};
 
 export type PlanMutationQueryVariables = Exact<{
   name: string;
@@ -1696,7 +1730,13 @@ export type LaunchInstanceMutationVariables = Exact<{
   input: LaunchInstanceInput;
 }>;
 
-export type LaunchInstanceMutation = { launchInstance: { instance: { id: string } | null } | null };
+export type LaunchInstanceMutation = {
+  launchInstance: {
+    created: boolean;
+    differences: Array<{ field: string; from: string; to: string }>;
+    instance: { id: string } | null;
+  } | null;
+};
 
 export type RemoveNodeMutationVariables = Exact<{
   id: string | number;
@@ -3889,6 +3929,16 @@ export const RootBackups: Operation<RootBackupsQuery, RootBackupsQueryVariables>
   past: null,
   role: 'VIEWER',
 };
+export const PlanInstanceTermination: Operation<PlanInstanceTerminationQuery, PlanInstanceTerminationQueryVariables> = {
+  text: 'query PlanInstanceTermination($selector: Map!) {\n  planInstanceTermination(input: { selector: $selector }) {\n    instances {\n      id\n      name\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n      risk\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const TerminateInstances: Operation<TerminateInstancesMutation, TerminateInstancesMutationVariables> = {
+  text: 'mutation TerminateInstances($input: TerminateInstancesInput!) {\n  terminateInstances(input: $input) {\n    instances {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
 export const NodesWithLabels: Operation<NodesWithLabelsQuery, NodesWithLabelsQueryVariables> = {
   text: 'query NodesWithLabels($labels: Map!, $after: String) {\n  nodes(filter: { labels: $labels }, first: 100, after: $after) {\n    nodes {\n      id\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: 'query NodesWithLabels($at: Time!, $labels: Map!, $after: String) {\n  stateAt(time: $at) {\n    nodes(filter: { labels: $labels }, first: 100, after: $after) {\n      nodes {\n        id\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
@@ -3960,8 +4010,8 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      ...Advice\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        ...Advice\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    ephemeral\n    maxLifetime\n    expiresAt\n    exitCode\n    output\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      ...Advice\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id: subjectId\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      ephemeral\n      maxLifetime\n      expiresAt\n      exitCode\n      output\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        ...Advice\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -4017,12 +4067,12 @@ export const LiveUsage: Operation<LiveUsageSubscription, LiveUsageSubscriptionVa
   durations: ['span'],
 };
 export const InstanceLogs: Operation<InstanceLogsSubscription, InstanceLogsSubscriptionVariables> = {
-  text: 'subscription InstanceLogs($id: ID!, $after: String, $tail: Int) {\n  piece: instanceLogs(id: $id, after: $after, tail: $tail, follow: true) {\n    text\n    place\n    skipped\n  }\n}',
+  text: 'subscription InstanceLogs($id: ID!, $after: String, $tail: Int) {\n  piece: instanceLogs(id: $id, after: $after, tail: $tail, follow: true) {\n    text\n    place\n    skipped\n    incomplete\n    end\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ServiceLogs: Operation<ServiceLogsSubscription, ServiceLogsSubscriptionVariables> = {
-  text: 'subscription ServiceLogs($id: ID!, $after: String, $tail: Int) {\n  piece: serviceLogs(id: $id, after: $after, tail: $tail, follow: true) {\n    text\n    place\n    skipped\n  }\n}',
+  text: 'subscription ServiceLogs($id: ID!, $after: String, $tail: Int) {\n  piece: serviceLogs(id: $id, after: $after, tail: $tail, follow: true) {\n    text\n    place\n    skipped\n    incomplete\n    end\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4072,10 +4122,10 @@ export const LaunchImages: Operation<LaunchImagesQuery, LaunchImagesQueryVariabl
   role: 'VIEWER',
 };
 export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMutationVariables> = {
-  text: 'mutation LaunchInstance($input: LaunchInstanceInput!) {\n  launchInstance(input: $input) {\n    instance {\n      id\n    }\n  }\n}',
+  text: 'mutation LaunchInstance($input: LaunchInstanceInput!) {\n  launchInstance(input: $input) {\n    created\n    differences {\n      ...SettingChange\n    }\n    instance {\n      id\n    }\n  }\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
-  durations: ['input.queueTimeout', 'input.stopGrace', 'input.hosts.requestGrace'],
+  durations: ['input.queueTimeout', 'input.stopGrace', 'input.maxLifetime', 'input.hosts.requestGrace'],
 };
 export const RemoveNode: Operation<RemoveNodeMutation, RemoveNodeMutationVariables> = {
   text: 'mutation RemoveNode($id: ID!, $moveReplicas: Boolean!) {\n  removeNode(input: { id: $id, moveReplicas: $moveReplicas }) {\n    revision\n  }\n}',
@@ -4854,7 +4904,9 @@ export const mutationsWithRequestId = new Set([
   'launchInstance',
   'registerService',
   'deployService',
+  'startInstance',
   'restartInstance',
+  'startService',
   'restartService',
   'createAccessKey',
   'rotateAccessKey',

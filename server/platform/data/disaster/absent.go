@@ -29,9 +29,9 @@ func (r *Area) absentFiles(v View, order *inventory.Recovery) (missing, cautions
 	return missing, cautions
 }
 
-// isPlain reports whether an instance belongs to no app and no job, and is not persistent.
+// isPlain reports whether an instance belongs to no app and no job, and is neither persistent nor ephemeral.
 func isPlain(v View, i *model.Instance) bool {
-	return i.AppPath == "" && i.Root == nil && !i.Isolated && volumes.AppOf(v, i) == nil
+	return i.AppPath == "" && i.Root == nil && !i.Ephemeral && !i.Isolated && volumes.AppOf(v, i) == nil
 }
 
 func plainInstances(v View) (names []string) {

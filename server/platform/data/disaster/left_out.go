@@ -8,15 +8,15 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 )
 
-// describeLeftOut returns warnings about the data outside of volumes. The disks of replicas and jobs don't count,
-// because each new one begins empty.
+// describeLeftOut returns warnings about the data outside of volumes. The disks of replicas, jobs and ephemeral
+// instances don't count, because each new one begins empty.
 func describeLeftOut(v View) (warnings []string) {
 	var instances, paths []string
 	for i := range v.Instances() {
 		if i.Desired == model.WantTerminated || i.Status == model.Terminated {
 			continue
 		}
-		if i.AppPath == "" && i.Root == nil && base.ReplicaIn(v, i) == nil {
+		if i.AppPath == "" && i.Root == nil && !i.Ephemeral && base.ReplicaIn(v, i) == nil {
 			instances = append(instances, fmt.Sprintf("%s (%s)", i.Name, i.ID))
 		}
 		for _, m := range i.Volumes {

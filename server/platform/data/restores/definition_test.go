@@ -107,6 +107,10 @@ func TestDefinitions_WhatCausesABackup(t *testing.T) {
 		s.JoinTokenWith(t, model.CreateJoinTokenInput{})
 		s.Must(s.RemoveService(ctx, s.First().ID))
 		after("a lease, a crash, a run, a token and a new replica", false)
+		ephemeral := s.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Ephemeral: true})
+		after("an ephemeral instance", false)
+		s.Must(s.Fleet.TerminateInstance(ctx, ephemeral.ID))
+		after("its end", false)
 
 		_, _, _, err := s.Access.RotateAccessKey(ctx, key.ID, 0)
 		fixture.NoError(t, err)

@@ -134,6 +134,7 @@ func TestRecovery_NamesInstancesUntilTheyAreLaunchedAgain(t *testing.T) {
 		}
 		launch("tool")
 		launch("")
+		f.Launch(t, model.LaunchInstanceInput{Name: "job", Type: model.Nano, Image: "minimal", Ephemeral: true}) // never named
 		burn(f)
 		f.Add(8192)
 		f.Advance(time.Minute)

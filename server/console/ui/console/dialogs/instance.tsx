@@ -55,8 +55,14 @@ export function InstanceSettings({ of }: { of: Instance }): ReactNode {
   const canNest = of.rootVolume && of.userNamespace && of.command.length === 0;
   return (
     <Ask title={`Settings of ${of.name}`} submit="Save" onSubmit={form.submit}>
-      <p>A new size applies at the next start.</p>
-      <Controls form={form} names={['cpuLimit', 'memLimitMb', 'restart', 'stopGrace', 'protected']} autoFocus />
+      {of.ephemeral ? (
+        <Controls form={form} names={['stopGrace']} autoFocus />
+      ) : (
+        <>
+          <p>A new size applies at the next start.</p>
+          <Controls form={form} names={['cpuLimit', 'memLimitMb', 'restart', 'stopGrace', 'protected']} autoFocus />
+        </>
+      )}
       {canNest && <Controls form={form} names={['nesting']} />}
       <Controls form={form} names={['labels']} />
     </Ask>

@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react';
+import { plainText } from '../ansi';
 import { useCluster } from '../context';
 import { HostDialog } from '../dialogs/host';
 import {
@@ -11,7 +12,7 @@ import {
   RestoreInstanceDialog,
 } from '../dialogs/instance';
 import { RegisterDialog } from '../dialogs/service';
-import { shownCommand, cores, mebibytes, word } from '../format';
+import { shownCommand, cores, mebibytes, moment, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -65,7 +66,10 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           Command: shownCommand(i.command),
           Size: `${cores(i.cpuLimit)}, ${mebibytes(i.memLimitMb)}`,
           'Size after a restart': i.nextSize && `${cores(i.nextSize.cpuLimit)}, ${mebibytes(i.nextSize.memLimitMb)}`,
-          'Restart policy': !line?.appId && restartPolicies[i.restart],
+          Ephemeral: i.ephemeral && 'It is terminated when its command ends',
+          'Maximum lifetime': i.maxLifetime && `${i.maxLifetime}${i.expiresAt ? `, until ${moment(i.expiresAt)}` : ''}`,
+          'Exit code': typeof i.exitCode === 'number' && String(i.exitCode),
+          'Restart policy': !line?.appId && !i.ephemeral && restartPolicies[i.restart],
           'Stop grace': i.stopGrace,
           'Root inside': describeRoot(i),
           Nesting: i.nesting && 'It can run containers',
@@ -77,7 +81,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
             `To ${i.move.to}, ${word(i.move.status).toLowerCase()}: ${i.move.statusReason}`,
           Address: i.addr,
           Disk: diskOf(i.usage?.diskMb, i.diskLimitMb),
-          Backup: !i.rootVolume && 'Its disk has no backup: the instance is not persistent',
+          Backup: !i.rootVolume && !i.ephemeral && 'Its disk has no backup: the instance is not persistent',
           Volumes: i.volumes
             .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)
             .join('; '),
@@ -94,6 +98,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           ),
           Domains: i.hosts.length > 0 && <InstanceHosts id={i.id} />,
           Logs: <Logs key={i.status} source={i} />,
+          'Last output': i.ephemeral && Boolean(i.output) && <pre>{plainText(i.output)}</pre>,
           Terminal: isUp(i) && <Terminal instance={i.id} />,
           Backups: Boolean(i.rootVolume) && <Volumes only={i.volumes.map((v) => v.name)} />,
           Charts: <Charts id={i.id} />,
@@ -107,7 +112,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
 const isUp = (i: Instance): boolean => i.status === 'RUNNING' || i.reasonCode === 'BOOTING';
 
 function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode {
-  const canBeRescued = !replica && (hasEnded(of) || (isUp(of) && !of.rescue));
+  const canBeRescued = !replica && !of.ephemeral && (hasEnded(of) || (isUp(of) && !of.rescue));
   const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
     about: of.name,
     variables: { id: of.id },
@@ -136,7 +141,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           />
         </>
       )}
-      {isUp(of) && !replica && (
+      {isUp(of) && !replica && !of.ephemeral && (
         <>
           <Action label="Restart" op={api.RestartInstance} {...common('restart')} asks />
           <Action label="Stop" op={api.StopInstance} {...common('stop')} asks />
@@ -144,7 +149,9 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
       )}
       {!of.protected && <Action label="Terminate" op={api.TerminateInstance} {...common('terminate')} asks />}
       <More>
-        {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
+        {!replica && !of.ephemeral && (
+          <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />
+        )}
         {of.rootVolume && of.addr && <PersistentActions of={of} />}
         {canBeRescued && (
           <Action

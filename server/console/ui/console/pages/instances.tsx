@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import { LaunchButton } from '../dialogs/launch';
+import { TerminateByLabelButton } from '../dialogs/terminate';
 import { InstanceList } from '../operations';
 import { WhoCan } from '../parts/action';
 import { Lines } from '../parts/lines';
@@ -13,6 +14,7 @@ export function InstancesPage(): ReactNode {
       source={{ op: InstanceList, command: 'muster instance list' }}
       actions={
         <>
+          <TerminateByLabelButton />
           <LaunchButton look="primary" />
           <WhoCan what="launch instances" />
         </>

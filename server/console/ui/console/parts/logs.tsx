@@ -68,7 +68,7 @@ export function Logs({ source }: { source: LogSource }): ReactNode {
         if (!piece) return;
         after = piece.place;
         buffer.addOutput((piece.skipped > 0 ? `[${bytes(piece.skipped)} are no longer kept]\n` : '') + piece.text);
-        setNote(id, '');
+        setNote(id, piece.incomplete && piece.end ? 'The node no longer has all of the output.' : '');
       },
       waits: () => setNote(id, tooMany(source)),
       end: (error) => error && setNote(id, error),

@@ -1,0 +1,68 @@
+package nodesync_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/fixture"
+)
+
+// The log of an ephemeral instance is readable after its termination. The reader learns of each gap: at the start of
+// the log, and when the node no longer has any of it.
+func TestInstanceLogs_OutlastAnEphemeralInstance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		registration := firstRegistration("n1")
+		registration.Features = model.Features()
+		node := joinNode(t, server, registration)
+		agent := connectLogAgent(t, node)
+		instance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Ephemeral: true})
+		node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Stopped, ExitCode: new(0), Output: "6789"})
+		node.reportNoInstances(t)
+		fixture.WantStatus(t, server, instance.ID, model.Terminated)
+		follow := model.InstanceLogsInput{ID: instance.ID, Follow: true}
+
+		agent.setLog(instance.Machine, machineLog{Text: "0123456789", KeptFrom: 2, HasEnded: true})
+		pieces, err := readLog(server, follow)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "text", "23456789", pieces.text())
+		fixture.Equal(t, "skipped bytes", 2, pieces[0].Skipped)
+		fixture.Equal(t, "a kept log is incomplete", false, pieces.last().Incomplete)
+
+		agent.deleteLog(instance.Machine)
+		pieces, err = readLog(server, follow)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "an expired log is incomplete", true, pieces.last().Incomplete)
+	})
+}
+
+// An ephemeral instance that waits for a node in a backup may have run before that backup is restored.
+func TestRestore_EndsTheEphemeralInstancesInTheQueue(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	agent := joinAgent(t, server, "a")
+	waiting := server.Launch(t, model.LaunchInstanceInput{
+		Type:         model.Nano,
+		Image:        "minimal",
+		Ephemeral:    true,
+		Queue:        true,
+		NodeSelector: model.Map{"zone": "none"},
+	})
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	launchOnNode(t, server, "a")
+	agent.startAssignedInstances(t, server)
+	server.Stop()
+
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	agent.reportWhatRuns(t, server)
+
+	ended := fixture.WantStatus(t, server, waiting.ID, model.Terminated)
+	fixture.Equal(t, "reason", model.BecauseInstanceLost, ended.ReasonCode())
+}

@@ -140,7 +140,7 @@ func measureEphemeralRuns(results *table, podmanRun string, runs int) {
 	}
 	for _, engine := range []string{"muster", "podman"} {
 		all := times[engine]
-		results.add("run `true` and remove the container", engine, "%.0f ms, at best %.0f", median(all), slices.Min(all))
+		results.add("run `true` once, until its exit code", engine, "%.0f ms, at best %.0f", median(all), slices.Min(all))
 	}
 }
 

@@ -28,11 +28,12 @@ type leaseCrowd struct {
 	t          testing.TB
 	size       int
 	hasOneName bool
+	pause      time.Duration // between two waves
 	rows       atomic.Int64
 }
 
 func openLeaseCrowd(t testing.TB, size int, hasOneName bool) *leaseCrowd {
-	crowd := &leaseCrowd{t: t, size: size, hasOneName: hasOneName}
+	crowd := &leaseCrowd{t: t, size: size, hasOneName: hasOneName, pause: waveEvery}
 	crowd.Server = openWithChecks(t, t.TempDir(), &crowd.rows)
 	return crowd
 }
@@ -72,7 +73,7 @@ func (c *leaseCrowd) inWaves(call func(number int)) {
 		for number := first; number < min(first+callersOfWave, c.size); number++ {
 			wave.Go(func() { call(number) })
 		}
-		time.Sleep(waveEvery)
+		time.Sleep(c.pause)
 		wave.Wait()
 	}
 }
@@ -137,6 +138,8 @@ func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			crowd := openLeaseCrowd(t, size, hasOneName)
 			defer crowd.Stop()
+			// Some passes run by the clock, and read all leases. Both crowds take equally long, to meet equally many.
+			crowd.pause = waveEvery * large / time.Duration(size)
 			for _, step := range leaseSteps() {
 				rows = append(rows, crowd.play(step, crowd.rows.Load)/int64(size))
 			}

@@ -183,7 +183,15 @@ func (c *virtualCluster) open(self *Member, dir string) {
 		m.served(r.URL.Path).Add(1)
 		calls.ServeHTTP(w, r)
 	})
+	var served sync.Map // has the connections that web.Close will close
 	web := &http.Server{Handler: counting, ErrorLog: log.New(io.Discard, "", 0)}
+	web.ConnState = func(conn net.Conn, state http.ConnState) {
+		if state == http.StateHijacked || state == http.StateClosed {
+			served.Delete(conn)
+			return
+		}
+		served.Store(conn, nil)
+	}
 	life, end := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = web.Serve(tls.NewListener(m, m.TLS())) })
@@ -198,6 +206,11 @@ func (c *virtualCluster) open(self *Member, dir string) {
 	})
 	m.stop = sync.OnceFunc(func() {
 		end()
+		// Close holds a mutex while it writes the last alert of TLS. On a slow link, that write would wait for virtual
+		// time, which stands still while another goroutine waits for the mutex.
+		for conn := range served.Range {
+			_ = conn.(*tls.Conn).NetConn().Close()
+		}
 		_ = web.Close()
 		running.Wait()
 		c.check(m.Group.Close())

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,21 +42,19 @@ func CommandReference() string {
 }
 
 // SettingReference returns tables of the settings of every command, of the server and of the agent in Markdown:
-// flag, default, variables and meaning.
+// flag, default and meaning.
 func SettingReference() string {
 	var b strings.Builder
 	root := referenceRoot()
 	table := func(title string, flags *pflag.FlagSet) {
-		fmt.Fprintf(&b, "\n## %s\n\n| flag | default | meaning | variable |\n|---|---|---|---|\n", title)
+		fmt.Fprintf(&b, "\n## %s\n\n| flag | default | meaning |\n|---|---|---|\n", title)
 		flags.VisitAll(func(f *pflag.Flag) {
 			if f.Hidden || f.Deprecated != "" || f.Name == "help" {
 				return
 			}
 			_, text := pflag.UnquoteUsage(f)
-			variables := f.Annotations[kit.VariableKey]
 			standard := cmp.Or(code(phrase.ShortDuration(f.DefValue)), "none")
-			fmt.Fprintf(&b, "| `--%s` | %s | %s | %s |\n", f.Name,
-				standard, cell(text), cmp.Or(code(variables...), "–"))
+			fmt.Fprintf(&b, "| `--%s` | %s | %s%s |\n", f.Name, standard, cell(text), variableRemark(f))
 		})
 	}
 	for _, name := range []string{"server", "agent"} {
@@ -66,6 +65,19 @@ func SettingReference() string {
 	}
 	table("Every command", root.PersistentFlags())
 	return strings.TrimPrefix(b.String(), "\n")
+}
+
+// variableRemark describes the environment variables of a setting. It is empty if the setting has only the variable
+// that is named after its flag, because the page states that rule once.
+func variableRemark(f *pflag.Flag) string {
+	variables := f.Annotations[kit.VariableKey]
+	if len(variables) == 0 {
+		return " (no variable)"
+	}
+	if slices.Equal(variables, []string{kit.VariableOf(f.Name)}) {
+		return ""
+	}
+	return " (variables: " + code(variables...) + ")"
 }
 
 // referenceRoot returns the commands in the order of their names, without the surroundings of a process.

@@ -28,17 +28,20 @@ var (
 )
 
 // confirmationList is a function whose body names codes that need a confirmation.
-type confirmationList struct{ function, givenBy string }
+type confirmationList struct {
+	function string
+	also     string // what confirms its codes besides --acknowledge
+}
 
 // confirmationLists returns the lists of `muster up`. The first one that names a code says how to confirm it.
 func confirmationLists() []confirmationList {
 	return []confirmationList{
-		{"model.RiskCodes", "`--acknowledge`, or the input field `acknowledge`"},
-		{"stack.codesOfYes", "`--acknowledge` or `--yes`"},
-		{"stack.askedWarnings", "`--acknowledge`"},
-		{"kit.SendInterrupting", "`--acknowledge`"},
-		{"localpath.DeclareConsent", "`--acknowledge`"},
-		{"compose.AccessRiskCodes", "`--acknowledge`"},
+		{"model.RiskCodes", "input field"},
+		{"stack.codesOfYes", "`--yes`"},
+		{"stack.askedWarnings", ""},
+		{"kit.SendInterrupting", ""},
+		{"localpath.DeclareConsent", ""},
+		{"compose.AccessRiskCodes", ""},
 	}
 }
 
@@ -68,9 +71,9 @@ func (d *declarationSet) codeTables() (string, error) {
 		if cells == "" {
 			return "", fmt.Errorf("the code %s needs a comment that says what it means", c.name)
 		}
-		if givenBy := d.confirmedBy(c); givenBy != "" || heading == confirmations {
+		if list, isListed := d.findConfirmationList(c); isListed || heading == confirmations {
 			heading = confirmations
-			cells += " | " + cmp.Or(givenBy, "`--acknowledge`")
+			cells += " | " + cmp.Or(list.also, "–")
 		}
 		if rows[heading] == nil {
 			rows[heading] = map[string]string{}
@@ -84,7 +87,7 @@ func (d *declarationSet) codeTables() (string, error) {
 	for _, heading := range []string{problems, clusterConditions, nodeConditions, warnings, confirmations, reasons} {
 		header := "| code | meaning |\n|---|---|"
 		if heading == confirmations {
-			header = "| code | meaning | confirm with |\n|---|---|---|"
+			header = "| code | meaning | also |\n|---|---|---|"
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n", heading, header)
 		for _, code := range slices.Sorted(maps.Keys(rows[heading])) {
@@ -94,8 +97,8 @@ func (d *declarationSet) codeTables() (string, error) {
 	return strings.TrimPrefix(b.String(), "\n"), nil
 }
 
-// confirmedBy returns the flags that confirm a code, or "" if no list of confirmations names it.
-func (d *declarationSet) confirmedBy(c constant) string {
+// findConfirmationList returns the first list of confirmations that names a code.
+func (d *declarationSet) findConfirmationList(c constant) (confirmationList, bool) {
 	for _, list := range confirmationLists() {
 		function := d.functions[list.function]
 		if function == nil {
@@ -103,11 +106,11 @@ func (d *declarationSet) confirmedBy(c constant) string {
 		}
 		for node := range ast.Preorder(function) {
 			if id, ok := node.(*ast.Ident); ok && id.Name == c.name {
-				return list.givenBy
+				return list, true
 			}
 		}
 	}
-	return ""
+	return confirmationList{}, false
 }
 
 // heading returns the table of a constant, by its type, its comments or its name. It is "" if that is no code.

@@ -51,7 +51,7 @@ func TestCodes_AppearUnderTheirHeadings(t *testing.T) {
 		clusterConditions: "| `SPLIT` | servers disagree |",
 		reasons:           "| `IDLE` | nothing to do |",
 		warnings:          "| `OLD` | an old image |",
-		confirmations:     "| `BIG` | a big image | `--acknowledge` or `--yes` |\n| `LIVE` |",
+		confirmations:     "| `BIG` | a big image | `--yes` |\n| `LIVE` |",
 	} {
 		_, rest, _ := strings.Cut(page, "## "+heading)
 		if table, _, _ := strings.Cut(rest, "##"); !strings.Contains(table, row) {

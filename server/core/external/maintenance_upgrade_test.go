@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core"
 	"github.com/muster-cloud/muster/server/core/fixture"
 )
@@ -73,5 +74,39 @@ func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
 		wantDBEntriesAt(t, server, hostA, hostB, spare.Address())
 		time.Sleep(5 * time.Minute)
 		wantDBEntriesAt(t, server, hostA, hostB, hostC, spare.Address())
+	})
+}
+
+// Version 0.12.0 gave each service of one request an end of its own, a moment after that of the last. The request is
+// converted to one maintenance all the same, which one endMaintenance ends. A really different end stays apart.
+func TestMaintenance_OfOneRequestIsConvertedToOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Opened: fixture.CheckingHosts(&outside.Hosts{})})
+		rack := model.MaintenanceTarget{Selector: model.Map{"rack": "7"}}
+		dbA := register(t, server, labelledDB(hostA, rack.Selector))
+		dbB := register(t, server, labelledDB(hostB, rack.Selector))
+		dbC := register(t, server, labelledDB(hostC, rack.Selector))
+		fixture.Commit(t, server.ControlPlane, func(v state.View, w *state.Writes) error {
+			now := state.Stamp(time.Now())
+			for id, duration := range map[model.ServiceID]time.Duration{
+				dbA.ID: time.Hour,
+				dbB.ID: 2 * time.Hour,
+				dbC.ID: time.Hour + time.Millisecond,
+			} {
+				old := v.Service(id).Clone()
+				old.Maintenance = &model.Maintenance{Since: now, Until: new(now.Add(duration))}
+				old.Maintenance.SelectorText = rack.SelectorText()
+				w.Service(old, "as 0.12.0 stores it")
+			}
+			return nil
+		})
+		time.Sleep(time.Minute)
+		wantMaintenances(t, server, "mnt-1", "mnt-2")
+
+		_, err := server.Services.EndMaintenance(fixture.Ctx, model.EndMaintenanceInput{ID: "mnt-1"})
+
+		fixture.NoError(t, err)
+		wantDBEntriesAt(t, server, hostA, hostC)
 	})
 }

@@ -38,6 +38,27 @@ func TestEphemeral_IsNotStartedAgainAfterAReboot(t *testing.T) {
 	})
 }
 
+// A server that was restored from a backup adopts an ephemeral instance as an ordinary one. Its command has run all the
+// same, so a reboot must not start it again.
+func TestEphemeral_RunsOnceEvenIfTheServerHasForgottenThatItIsEphemeral(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		id := w.cloud.launchEphemeral()
+		first := w.start()
+		pass(15 * time.Second)
+		first.stop()
+		w.cloud.with(func() { w.cloud.instances[id].Ephemeral = false })
+		w.host.Restart()
+		w.boot = "boot-2"
+
+		w.start()
+		pass(15 * time.Second)
+
+		if seen := w.cloud.seen(id); seen.Status != model.Failed || w.host.Launches(seen.Machine) != 1 {
+			t.Errorf("after %d launches, it is reported as %+v", w.host.Launches(seen.Machine), seen)
+		}
+	})
+}
+
 // The log outlasts the machine and a restart of the agent. After five minutes, no file of it is left.
 func TestEphemeral_LeavesItsLogForFiveMinutes(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {

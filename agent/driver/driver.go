@@ -73,6 +73,8 @@ type Spec struct {
 	Rescue bool `json:"rescue,omitempty"`
 	// Nesting lets a booted system with a user namespace run containers of its own.
 	Nesting bool `json:"nesting,omitempty"`
+	// Ephemeral reports that its command must run at most once.
+	Ephemeral bool `json:"ephemeral,omitempty"`
 }
 
 // Status describes a machine and its state.

@@ -146,10 +146,14 @@ func (g *Group) DrainingMachine(marks Marks, fetched time.Time) (draining *drive
 }
 
 // ShouldRevive reports whether a machine should run again if a restart of the host has ended it, or its launch was
-// interrupted. The command of an ephemeral instance may have begun in both cases, and must not run twice.
+// interrupted. The command of an ephemeral instance may have begun in both cases, and must not run twice. The
+// machine's own record counts too, because a server that was restored from a backup may not know how it was launched.
 func (g *Group) ShouldRevive(machine driver.Status) bool {
+	if g.IsEphemeral() || machine.Spec.Ephemeral {
+		return false
+	}
 	isAssigned := g.Wanted != nil && g.Wanted.Machine == machine.Spec.Machine
-	return isAssigned && g.Wanted.Desired == model.WantRunning && !g.Wanted.Ended && !g.IsEphemeral()
+	return isAssigned && g.Wanted.Desired == model.WantRunning && !g.Wanted.Ended
 }
 
 // IsEphemeral reports whether the disk is assigned to an ephemeral instance.

@@ -74,6 +74,7 @@ func SpecOf(step Step) (driver.Spec, error) {
 		FirstBoot:    assignment.FirstBoot,
 		Rescue:       assignment.Rescue,
 		Nesting:      assignment.Nesting,
+		Ephemeral:    assignment.Ephemeral,
 	}
 	if assignment.Root != nil {
 		spec.Root = assignment.Root

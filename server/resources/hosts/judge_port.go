@@ -18,14 +18,15 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 	if len(site.ports) == 0 {
 		return nil
 	}
-	present, earlier := presentSite(before, ownerOf(before, id)), replacedPorts(before, id)
+	present, earlier := presentSite(before, ownerOf(before, id)), replacedPorts(before, after, id)
 	var public []model.PortMapping
 	for _, m := range site.ports {
 		had, has := present.reachOf(m), reachAt(m.Address)
 		if m.Public || has <= had || !isOpenToOthers(after, m) {
 			continue
 		}
-		wasNarrowed := had != notForwarded || earlier.reachOf(m) >= has
+		wasClosed := earlier.reachOf(m) >= has && !present.forwardsNodePortOf(m)
+		wasNarrowed := had != notForwarded || wasClosed
 		wasGuarded := present.isGuarded(before, m.Target) || site.hasLostGuards(before, m.Target)
 		replacesGuards := wasGuarded && !site.isGuarded(after, m.Target) // or it is a bypass
 		switch {
@@ -53,13 +54,54 @@ func desiredSite(v View, o owner) Site {
 }
 
 // replacedPorts returns the ports of the retained releases that an app has run before its present one.
-func replacedPorts(v View, id model.AppID) (site Site) {
-	for _, release := range appstate.Releases(v, id) {
-		if release.Status == model.ReleaseReplaced {
+//
+// For a deployment, it leaves out the releases that were rolled back. The user has rejected their code and not their
+// ports, and the corrected update has the same ports. Another rollback gets no such exception: it names no port.
+func replacedPorts(before, after View, id model.AppID) (site Site) {
+	was, now := appstate.App(before, id), appstate.App(after, id)
+	if was == nil || now == nil {
+		return site
+	}
+	isDeployment := originalRelease(after, now, now.TargetRelease) > was.LatestRelease
+	running := originalRelease(before, was, was.CurrentRelease)
+	for _, release := range appstate.Releases(before, id) {
+		isCorrected := isDeployment && release.Number > running
+		if release.Status == model.ReleaseReplaced && !isCorrected {
 			site.addPorts(release.Ports(), release.Spec.Port)
 		}
 	}
 	return site
+}
+
+// originalRelease returns the number of the release from which restarts and rollbacks of the project have copied a
+// release of an app. For a release that was deployed, it returns the same number.
+func originalRelease(v View, a *model.App, number int) int {
+	releaseIn := func(version *model.ProjectVersion) int {
+		for _, member := range base.ValueOrZero(version).Apps {
+			if member.AppID == a.ID {
+				return member.Release
+			}
+		}
+		return 0
+	}
+	source := base.ValueOrZero(appstate.Release(v, a.ID, number)).RestartOf
+	for _, version := range appstate.VersionsOf(v, a.Project) {
+		if version.RollbackOf > 0 && releaseIn(version) == number {
+			source = releaseIn(appstate.ProjectVersions.Get(v, appstate.VersionKey(a.Project, version.RollbackOf)))
+		}
+	}
+	if source == 0 || source >= number {
+		return number
+	}
+	return originalRelease(v, a, source)
+}
+
+// forwardsNodePortOf reports whether the same machines reach a site at the node's port of a mapping already, whatever
+// its target is. A change from 80:8080 to 80:3000 follows a program to its new port, and closes nothing.
+func (s *Site) forwardsNodePortOf(m model.PortMapping) bool {
+	return m.Fixed() && slices.ContainsFunc(s.ports, func(own model.PortMapping) bool {
+		return own.Published() == m.Published() && own.Size() == m.Size()
+	})
 }
 
 // isGuarded reports whether a port of a site has desired hosts, and only restricted ones.

@@ -1,0 +1,64 @@
+package hosts_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
+)
+
+// dbWithPorts returns a project whose only service, db, forwards some ports.
+func dbWithPorts(ports ...model.PortMapping) model.ApplyProjectInput {
+	in := composeFile("db")
+	in.Apps[0].App.Runtime.Ports = ports
+	return in
+}
+
+// A program that listens on another port behind the same port of the node has closed nothing.
+func TestJudge_ARollbackReturnsAPortToItsPreviousTarget(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(dbWithPorts(model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 5432}))
+		s.Up(dbWithPorts(model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 6432}))
+
+		_, _, err := s.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
+
+		wantRisks(t, err)
+	})
+}
+
+// A rollback rejects an update, whose correction may add the same port again. Another rollback may not, and neither may
+// a deployment once a deployment has closed that port.
+func TestJudge_ACorrectedUpdateRepeatsThePortThatWasRolledBack(t *testing.T) {
+	t.Parallel()
+	const risk = "PATH_OPENED:shop/db:5432"
+	port := model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 5432}
+	rollBackProjectTo := func(s *fixture.Shop, version int) error {
+		in := model.RollbackProjectInput{Name: "shop", Version: version}
+		return fixture.ErrOf3(s.Versions.Rollback(fixture.Ctx, in))
+	}
+	rollBackAppTo := func(s *fixture.Shop, release int) error {
+		return fixture.ErrOf(s.Apps.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/db", Release: release}))
+	}
+	for name, rollBackTo := range map[string]func(*fixture.Shop, int) error{
+		"a rollback of the project": rollBackProjectTo,
+		"a rollback of the app":     rollBackAppTo,
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+				s.Up(dbWithPorts())
+				s.Up(dbWithPorts(port))
+				fixture.NoError(t, rollBackTo(s, 1))
+				s.Reach(model.ProjectRunning, "")
+
+				wantRisks(t, rollBackProjectTo(s, 2), risk)
+				wantRisks(t, rollBackAppTo(s, 2), risk)
+				s.Up(dbWithPorts(port))
+
+				s.Up(dbWithPorts())
+				_, _, err := s.Versions.Apply(fixture.Ctx, dbWithPorts(port))
+				wantRisks(t, err, risk)
+			})
+		})
+	}
+}

@@ -34,6 +34,23 @@ ADMIN_PASSWORD=correct-horse
 	c.muster(exit.OK, "deploy -f app.yaml")
 }
 
+// After a rollback, the app runs without the variable that the update has added, so its file may drop that variable.
+func TestAppFile_AsksNothingAboutTheVariableOfARolledBackRelease(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("web", "")
+	c.write("app.yaml", "{name: web, command: [serve], stableFor: 0s, drainFor: 0s}")
+	c.write("live.env", "PASSWORD=a\n")
+	c.write("next.env", "PASSWORD=a\nFEATURE=on\n")
+	c.muster(exit.OK, "deploy -f app.yaml --env-file live.env --wait")
+	c.muster(exit.OK, "deploy -f app.yaml --env-file next.env --wait")
+	c.muster(exit.Conflict, "deploy -f app.yaml --env-file live.env", "VARIABLE_UNSET:FEATURE")
+
+	c.muster(exit.OK, "app rollback web --wait")
+
+	c.muster(exit.Conflict, "deploy -f app.yaml", "VARIABLE_UNSET:PASSWORD", "not FEATURE")
+	c.muster(exit.OK, "deploy -f app.yaml --env-file live.env")
+}
+
 // muster job update changes one setting, and keeps all others, also those that no flag of that command names.
 func TestJobUpdate_KeepsTheOtherSettings(t *testing.T) {
 	c := newCluster(t, 1)

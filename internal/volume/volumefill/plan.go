@@ -274,7 +274,8 @@ func (p *Plan) WasReplaced(before model.CheckoutPath) bool {
 // WasRestored is WasReplaced without doubt, for the checkout that has deployed before. The source is another directory
 // now, or it has received files that are not sent, or a file was put back over one that services may have written.
 //
-// The last case doesn't count with KeepData: the user has chosen the live data for the files of this directory.
+// The last case doesn't count with KeepData: the user has chosen the live data for the files of this directory. Files
+// that git tracks never count, because a pipeline that clones into its emptied workspace puts all of them back.
 func (p *Plan) WasRestored(before model.CheckoutPath) bool {
 	if !p.state.isWritten() || p.Replaces {
 		return false
@@ -287,8 +288,9 @@ func (p *Plan) WasRestored(before model.CheckoutPath) bool {
 		_, isEdited := p.state.Edited[name]
 		mayBeWritten := isEdited || wanted.isBinary() && p.state.Written[path.Dir(name)]
 		switch isSent := wanted.Content != p.state.Record.Entries[name].Content; {
+		case p.options.Tracked[name]:
 		case isSent:
-			if hadFiles && isOther && name != "." && !p.options.Tracked[name] { // it would mix with the live data
+			if hadFiles && isOther && name != "." { // it would mix with the live data
 				return true
 			}
 		case isOther, changed.After(at) && mayBeWritten && !p.options.KeepData:

@@ -121,7 +121,7 @@ func (u *up) prepareFill(ctx context.Context, b *compose.Bind, c pathChoices) er
 		return u.explainConflict(b, "nothing has changed", err)
 	}
 	if isAnswered := c.keep[b] || c.prune[b]; !isAnswered {
-		if err := u.refuseReplacedPath(b, fill); err != nil {
+		if err := u.refuseReplacedPath(ctx, b, fill); err != nil {
 			return err
 		}
 	}

@@ -1,12 +1,15 @@
 package stack
 
 import (
+	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
+	"github.com/muster-cloud/muster/cmd/muster/internal/projectdir"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
@@ -17,7 +20,7 @@ import (
 // as instructions do to start afresh or to return to a backup. The services would continue with the live data instead.
 //
 // Only the checkout that has deployed last can tell. The server then records the path anew, so up asks only once.
-func (u *up) refuseReplacedPath(b *compose.Bind, fill *volumefill.Plan) error {
+func (u *up) refuseReplacedPath(ctx context.Context, b *compose.Bind, fill *volumefill.Plan) error {
 	before := u.rememberedPath(b)
 	isLastCheckout := before.Source != "" && u.base.Checkout.ID == u.checkout.ID
 	if !isLastCheckout || !u.startsAnew(b) || leavesPlace(b) {
@@ -27,7 +30,7 @@ func (u *up) refuseReplacedPath(b *compose.Bind, fill *volumefill.Plan) error {
 	switch {
 	case fill.LacksData() && before.ChangedAt != "":
 		event, replacement = "deleted or emptied", "starts without data, once the path exists and is empty"
-	case fill.WasRestored(before):
+	case fill.WasRestored(before) && !isTrackedFile(ctx, b):
 		event, replacement = "replaced", "uses the local copy"
 	default:
 		return nil
@@ -35,6 +38,11 @@ func (u *up) refuseReplacedPath(b *compose.Bind, fill *volumefill.Plan) error {
 	return model.Errorf(model.Conflict, "nothing has changed: %s was %s since the last muster up, but the services "+
 		"would continue with the live data in the volume %s. --keep-data %[1]s keeps the live data; "+
 		"--replace-data %[1]s sets all of it aside, and %[4]s", b.Source, event, b.Volume, replacement)
+}
+
+// isTrackedFile reports whether the source of a bind mount is a single file that git tracks.
+func isTrackedFile(ctx context.Context, b *compose.Bind) bool {
+	return projectdir.TrackedBelow(ctx, filepath.Dir(b.Local))[filepath.Base(b.Local)]
 }
 
 // warnOfReplacedPaths warns of the paths that may have been deleted or restored, although refuseReplacedPath has no

@@ -94,3 +94,27 @@ func TestUp_AsksNothingAboutADirectoryThatThisCheckoutHasNotReplaced(t *testing.
 	downAndUp("")
 	downAndUp("")
 }
+
+// A runner empties its workspace and clones into it again. That replaces every tracked file, but restores no backup.
+func TestUp_AsksNothingAboutTheTrackedFilesOfANewClone(t *testing.T) {
+	c, volumes := newClusterWithVolumes(t)
+	c.enter("shop", `services:
+  db:
+    image: stand-in
+    volumes: ["./data:/data", "./settings.ini:/settings.ini"]
+    x-muster: {stable_for: 0s, drain_for: 0s}
+-- data/db.conf --
+a
+-- settings.ini --
+a
+`)
+	c.sh("git init; git add .")
+	c.muster(exit.OK, "compose up -d")
+	writeLiveData(t, volumes)
+	check(t, os.WriteFile(filepath.Join(volumes, "shop.bind-settings.ini/files"), []byte("live"), 0o644))
+	c.muster(exit.OK, "compose down")
+
+	c.sh("sleep 0.02; mv data settings.ini ..; git checkout .")
+
+	c.muster(exit.OK, "compose up -d", "./data was replaced", "./settings.ini was replaced")
+}

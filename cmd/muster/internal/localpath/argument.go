@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,9 @@ import (
 // maxComparedFiles limits the files of a release whose checksums one request asks for.
 const maxComparedFiles = 200
 
+// outputRedirection matches a shell's redirection of output, with the name of its file.
+var outputRedirection = regexp.MustCompile(`>\s*("[^"]*"|'[^']*'|[^\s"'<>|;&()]+)`)
+
 // Command is a command that is about to run in a service.
 type Command struct {
 	Words []string
@@ -39,7 +43,8 @@ type Command struct {
 func DeclareConsent(cli *kit.CLI, f *pflag.FlagSet) { cli.Consent.Declare(f, model.WarnFileNotSent) }
 
 // namedPaths returns the absolute paths that the command line may name, also inside of an option or a shell script. A
-// relative path counts from the working directory, and from each directory that follows a cd.
+// relative path counts from the working directory, and from each directory that follows a cd. It leaves out a file
+// that only gets a redirected output, such as tonight's dump, because the command does not read its stale copy.
 func (c Command) namedPaths() (paths []string) {
 	dirs := []string{path.Join("/", c.Dir)}
 	var previous string
@@ -47,7 +52,7 @@ func (c Command) namedPaths() (paths []string) {
 		if isInPath := k == 0 && !strings.Contains(argument, "/"); isInPath {
 			continue
 		}
-		for _, word := range splitArgument(argument) {
+		for _, word := range splitArgument(outputRedirection.ReplaceAllString(argument, " ")) {
 			if previous == "cd" {
 				dirs = append(dirs, resolvePath(dirs[len(dirs)-1], word))
 			} else {

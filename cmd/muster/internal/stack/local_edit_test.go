@@ -63,6 +63,7 @@ func TestExec_RefusesACommandLineThatNamesAnUnsentFile(t *testing.T) {
 		"compose exec db psql -f/backups/dump.sql":            "/backups/dump.sql",
 		"compose exec db psql --file=/backups/dump.sql":       "/backups/dump.sql",
 		"compose exec db sh -c psql</backups/dump.sql":        "/backups/dump.sql",
+		"compose exec db sh -c psql>/tmp/log</init.sql":       "/init.sql",
 		"compose exec db sh -c cat</backups/d*.sql|psql":      "/backups/dump.sql",
 		"compose exec db sh -c cd /backups;psql<dump.sql":     "/backups/dump.sql",
 		"compose exec -w /backups db psql -f dump.sql":        "/backups/dump.sql",
@@ -82,6 +83,7 @@ func TestExec_RefusesACommandLineThatNamesAnUnsentFile(t *testing.T) {
 	for _, command := range []string{
 		"compose exec db psql",
 		"compose exec db ls /backups",
+		"compose exec db sh -c pg_dump>/backups/dump.sql",
 		"compose exec db psql -f /backups/other.sql",
 		"compose exec db psql -f /srv/scripts/other.sql",
 		"compose exec db psql -f /tmp/dump.sql",

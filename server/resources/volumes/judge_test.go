@@ -242,3 +242,42 @@ func TestJudge_ANewAppWaitsForTheLastWriteOfARemovedOne(t *testing.T) {
 		fixture.Equal(t, "the status", model.AppRunning, appstate.AppAt(f.View(), "web").Status)
 	})
 }
+
+// An instance doesn't start while the replica of a removed app still writes to its volume.
+func TestJudge_ANewInstanceWaitsForTheLastWriteOfARemovedApp(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		_, _, _, err := f.Apps.RemoveApp(fixture.Ctx, "shop/db", nil)
+		fixture.NoError(t, err)
+		in := naming("rows")
+
+		fixture.WantCode(t, fixture.ErrOf3(f.Fleet.LaunchInstance(fixture.Ctx, in)), model.NoCapacity)
+		in.Queue = true
+		queued := f.Launch(t, in)
+		f.AdvanceUnreported(2 * time.Second)
+
+		fixture.Equal(t, "the status while the replica stops", model.Pending, f.View().Instance(queued.ID).Status)
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the status afterwards", model.Running, f.View().Instance(queued.ID).Status)
+	})
+}
+
+// Neither an instance nor an app starts while a terminated instance still writes to its volume.
+func TestJudge_ASuccessorWaitsForTheLastWriteOfATerminatedInstance(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		first := f.Launch(t, naming("files"))
+		f.Advance(5 * time.Second)
+		fixture.NoError(t, fixture.ErrOf3(f.Fleet.TerminateInstance(fixture.Ctx, first.ID)))
+		successor := fixture.WebApp(1)
+		successor.Volumes = []model.VolumeMount{{Name: "files", Path: "/files"}}
+
+		fixture.WantCode(t, fixture.ErrOf3(f.Fleet.LaunchInstance(fixture.Ctx, naming("files"))), model.NoCapacity)
+		f.MustDeploy(successor)
+		f.AdvanceUnreported(2 * time.Second) // the node has not reported the end of the instance yet
+
+		f.Has(appstate.AppAt(f.View(), "web").StatusReason, "still writes to files")
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the status", model.AppRunning, appstate.AppAt(f.View(), "web").Status)
+	})
+}

@@ -281,3 +281,28 @@ func TestJudge_ASuccessorWaitsForTheLastWriteOfATerminatedInstance(t *testing.T)
 		fixture.Equal(t, "the status", model.AppRunning, appstate.AppAt(f.View(), "web").Status)
 	})
 }
+
+// A one-off instance with settings of its own needs consent to write to the volume of another project's database. It
+// needs none if it declares the mount shared, or once its app writes there too.
+func TestJudge_AOneOffWithOtherMountsIsASecondWriter(t *testing.T) {
+	t.Parallel()
+	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
+		f.Runs(fixture.WebApp(1))
+		edited := fixture.WebApp(1)
+		edited.Volumes = []model.VolumeMount{{Name: "rows", Path: "/data"}}
+
+		err := fixture.ErrOf3(f.LaunchOneOffWith(fixture.Ctx, "web", &edited))
+
+		fixture.Equal(t, "the risks", "VOLUME_SHARED:rows", riskNames(err))
+		declared := fixture.WebApp(1)
+		declared.Volumes = []model.VolumeMount{
+			{Name: "rows", Path: "/data", Shared: true},
+			{HostPath: "/srv/db", Path: "/files", Shared: true},
+		}
+		fixture.NoError(t, fixture.ErrOf3(f.LaunchOneOffWith(fixture.Ctx, "web", &declared)))
+		accepted := edited
+		accepted.Acknowledge = []string{"VOLUME_SHARED:rows"}
+		f.Runs(accepted)
+		fixture.NoError(t, fixture.ErrOf3(f.LaunchOneOffWith(fixture.Ctx, "web", &edited)))
+	})
+}

@@ -24,7 +24,7 @@ type party struct {
 
 	app      *model.App      // nil unless it is one
 	instance *model.Instance // nil unless it is one
-	isJob    bool
+	isJob    bool            // also a one-off instance
 	// isLost reports that the node of an instance has left the cluster. The instance is in nobody's way, but it keeps its
 	// mounts, so that its recovery has nothing to ask.
 	isLost bool
@@ -48,6 +48,8 @@ func changedParty(v View, c *model.Change) party {
 		a = appstate.App(v, c.App.ID)
 	case c.Release != nil:
 		a = appstate.App(v, c.Release.AppID)
+	case c.Instance != nil && slices.ContainsFunc(v.ServicesOf(c.Instance.ID), (*model.Service).IsPlaceholder):
+		return oneOffParty(v, v.AnyInstance(c.Instance.ID))
 	case c.Instance != nil:
 		return instanceParty(v, v.AnyInstance(c.Instance.ID))
 	case c.Kind == model.KindJob:
@@ -124,6 +126,30 @@ func instanceParty(v View, i *model.Instance) party {
 		instance: i,
 		isLost:   node.Status == model.Removed || node.Forgotten,
 	}
+}
+
+// oneOffParty returns a one-off instance with the mounts for which its app does not stand. It has such mounts if it was
+// launched with settings of its own, as from an edited Compose file. Like a job, it may join the writers of its
+// project.
+func oneOffParty(v View, i *model.Instance) party {
+	if i == nil || !state.KeepsDomains(i) {
+		return party{}
+	}
+	a := appstate.AppAt(v, i.AppPath)
+	if a == nil {
+		return instanceParty(v, i)
+	}
+	mounts := singleMounts(i.Volumes)
+	for _, release := range []*model.Release{appstate.Release(v, a.ID, a.CurrentRelease), desiredRelease(v, a)} {
+		if release == nil {
+			continue
+		}
+		mounts = slices.DeleteFunc(mounts, func(m partyMount) bool {
+			isAccepted := func(own replicaMount) bool { return !own.ReadOnly && covers(own.VolumeMount, m.VolumeMount) }
+			return slices.ContainsFunc(replicaMounts(a, release), isAccepted)
+		})
+	}
+	return party{name: string(i.ID), project: a.Project, node: i.NodeUID, mounts: mounts, instance: i, isJob: true}
 }
 
 func singleMounts(mounts []model.VolumeMount) (all []partyMount) {

@@ -38,6 +38,9 @@ export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(shell PATH="$(PATH)" GOTOOLC
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
 test lint vet check-source check-client check-generated: export GOGC ?= 400
+# cgocall opens a file of cgo in whichever copy of the tree has filled the build cache, and fails if that copy is gone,
+# as that of an earlier release is. Go's runtime makes the same check of pointers in each call.
+VET := go vet -cgocall=false
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # The race detector multiplies the CPU time and memory that these tests limit,
@@ -176,13 +179,13 @@ lint: ## formatting, vet, staticcheck and the rules of the house
 	go test -count=1 -run=. ./internal/test/deptest
 
 vet: ## run go vet, with the build cache of the tests
-	go vet ./...
+	$(VET) ./...
 
 check-source:
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
 	"$$(go -C internal/build/actionlint tool -n actionlint)" $(wildcard examples/workflows/*.yml .github/workflows/*.yml)
-	go vet ./...
+	$(VET) ./...
 	go tool staticcheck ./...
 	go -C internal/test/bench/peers vet .
 	cd internal/test/bench/peers && "$$(go -C ../../../.. tool -n staticcheck)" .

@@ -38,8 +38,8 @@ export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(shell PATH="$(PATH)" GOTOOLC
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
 test lint vet check-source check-client check-generated: export GOGC ?= 400
-# cgocall opens a file of cgo in whichever copy of the tree has filled the build cache, and fails if that copy is gone,
-# as that of an earlier release is. Go's runtime makes the same check of pointers in each call.
+# The analyzer cgocall reads source files at the paths that the build cache has recorded. It fails if such a path is gone,
+# for example after released.sh has built in a temporary directory. Go's runtime also checks the pointers of each C call.
 VET := go vet -cgocall=false
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)

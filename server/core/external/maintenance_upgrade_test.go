@@ -77,8 +77,8 @@ func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
 	})
 }
 
-// Version 0.12.0 gave each service of one request an end of its own, a moment after that of the last. The request is
-// converted to one maintenance all the same, which one endMaintenance ends. A really different end stays apart.
+// Version 0.12.0 stored slightly different end times for the services of one request. These services get one
+// maintenance, which one endMaintenance ends. A service whose maintenance ends an hour later gets another one.
 func TestMaintenance_OfOneRequestIsConvertedToOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

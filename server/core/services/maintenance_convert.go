@@ -44,8 +44,8 @@ func (r *Area) ConvertMaintenances(ctx context.Context) {
 	})
 }
 
-// isOfOneRequest reports whether two maintenances of a target have the same reason and the same end. Version 0.12.0
-// read the clock anew for each service of a request, so ends count as the same if they are less than a second apart.
+// isOfOneRequest reports whether two maintenances of a target have the same reason and the same end time.
+// Version 0.12.0 computed that time separately for each service, so a difference of less than a second is ignored.
 func isOfOneRequest(a, b *model.Maintenance) bool {
 	return a.Reason == b.Reason && base.ValueOrZero(a.Until).Sub(base.ValueOrZero(b.Until)).Abs() < time.Second
 }

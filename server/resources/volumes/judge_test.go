@@ -282,8 +282,8 @@ func TestJudge_ASuccessorWaitsForTheLastWriteOfATerminatedInstance(t *testing.T)
 	})
 }
 
-// A one-off instance with settings of its own needs consent to write to the volume of another project's database. It
-// needs none if it declares the mount shared, or once its app writes there too.
+// A one-off instance that mounts the volume of another project's database needs consent. It needs none if it declares
+// the mount shared, or if its app already writes to that volume.
 func TestJudge_AOneOffWithOtherMountsIsASecondWriter(t *testing.T) {
 	t.Parallel()
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {

@@ -128,9 +128,9 @@ func instanceParty(v View, i *model.Instance) party {
 	}
 }
 
-// oneOffParty returns a one-off instance with the mounts for which its app does not stand. It has such mounts if it was
-// launched with settings of its own, as from an edited Compose file. Like a job, it may join the writers of its
-// project.
+// oneOffParty returns a one-off instance with the mounts that its app lacks. For example, compose run takes the mounts
+// from the local Compose file, which may have been edited since the last deployment. Like a job, the instance may write
+// to the volumes of its project.
 func oneOffParty(v View, i *model.Instance) party {
 	if i == nil || !state.KeepsDomains(i) {
 		return party{}

@@ -1,4 +1,4 @@
-// Command reference generates commands.md, settings.md, metrics.md and codes.md in docs/reference from the source.
+// Command reference generates commands.md, metrics.md and codes.md in docs/reference from the source.
 // Run it at the top of the repository:
 //
 //	go run ./internal/build/reference
@@ -44,7 +44,6 @@ func generate(root string) (map[string]string, error) {
 	pages := map[string]string{}
 	for name, generated := range map[string]string{
 		"commands.md": cli.CommandReference(),
-		"settings.md": cli.SettingReference(),
 		"metrics.md":  metrics,
 		"codes.md":    codes,
 	} {

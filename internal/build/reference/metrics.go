@@ -15,6 +15,11 @@ import (
 // metric describes a metric of the server.
 type metric struct{ name, kind, label, help string }
 
+// countsServerWork reports whether the metric counts the server's own work, such as commits, and not that of apps.
+func (m metric) countsServerWork() bool {
+	return m.kind == "counter" && !strings.HasPrefix(m.name, "muster_app_")
+}
+
 // declarations maps the functions of package metrics that declare metrics to the type and label of these metrics.
 var declarations = map[string]metric{
 	"counter":  {kind: "counter"},
@@ -30,7 +35,8 @@ var declarations = map[string]metric{
 	"histogramByApp": {kind: "histogram", label: "project, app"},
 }
 
-// metricReference returns a Markdown table of the metrics that the Go files in a directory declare.
+// metricReference returns a Markdown table of the metrics that the Go files in a directory declare. It leaves
+// out the counters of the server's own work, which /metrics describes.
 func metricReference(dir string) (string, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
@@ -52,6 +58,7 @@ func metricReference(dir string) (string, error) {
 	if len(found) == 0 {
 		return "", fmt.Errorf("%s declares no metrics: adapt internal/build/reference", dir)
 	}
+	found = slices.DeleteFunc(found, metric.countsServerWork)
 	slices.SortFunc(found, func(a, b metric) int { return cmp.Compare(a.name, b.name) })
 	var b strings.Builder
 	b.WriteString("| metric | type | label | meaning |\n|---|---|---|---|\n")

@@ -9,22 +9,23 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 )
 
-// CommandReference returns an index of all commands in Markdown. Each command at the top level has a row with its
-// summary, and the row of a group also names the group's subcommands.
+// CommandReference returns an index of all commands as a Markdown table. The first row names the commands that belong
+// to no group, and each group has a row with its summary and its subcommands.
 func CommandReference() string {
-	var singles, groups strings.Builder
+	var singles []string
+	var groupRows strings.Builder
 	for _, c := range referenceRoot().Commands() {
 		if !c.IsAvailableCommand() {
 			continue
 		}
 		if c.HasAvailableSubCommands() {
-			fmt.Fprintf(&groups, "| %s | %s |\n", cell(c.Short), listCommands(c))
+			fmt.Fprintf(&groupRows, "| %s | %s |\n", cell(c.Short), listCommands(c))
 		} else {
-			fmt.Fprintf(&singles, "| `%s` | %s |\n", c.CommandPath(), cell(c.Short))
+			singles = append(singles, "`"+c.CommandPath()+"`")
 		}
 	}
-	return "## Single commands\n\n| command | effect |\n|---|---|\n" + singles.String() +
-		"\n## Groups of commands\n\n| subject | commands |\n|---|---|\n" + groups.String()
+	singleRow := "| Commands without a group | " + strings.Join(singles, ", ") + " |\n"
+	return "| subject | commands |\n|---|---|\n" + singleRow + groupRows.String()
 }
 
 // listCommands returns the full names of the commands in a group, formatted as code and separated by commas.

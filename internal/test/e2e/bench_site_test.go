@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -26,8 +27,8 @@ type benchCluster struct {
 
 func newBenchCluster(b *testing.B) *benchCluster {
 	b.Helper()
-	c := &benchCluster{net: newNetwork(b, 0), dir: b.TempDir(), log: newLogs(b)}
-	b.Cleanup(func() { sweepGroups(c.net.id) })
+	c := &benchCluster{net: newNetwork(b, 0), dir: b.TempDir(), log: testproc.NewLog(b)}
+	b.Cleanup(func() { testproc.SweepGroups(c.net.id) })
 	data := filepath.Join(c.dir, "server")
 	c.start("server", "--data-dir", data, "--acme-directory", "none")
 	c.key = firstKey(b, data)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
@@ -299,7 +300,7 @@ func (c resourcePages) recoverServingNode() {
 
 func (c resourcePages) joinBlankNode() {
 	lost := c.light[1]
-	signalAll(lost.processes(), syscall.SIGKILL)
+	testproc.SignalAll(lost.processes(), syscall.SIGKILL)
 	c.mustCLI("node", "remove", "light2", "--force")
 	c.b.visit("nodes/light2")
 	c.b.confirm("Forget light2", "stay lost until you recover them: pet", "Forget")

@@ -10,11 +10,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 )
 
 // TestConsole_Servers keeps a page open while the server that it came from is killed, and removes that server.
 func TestConsole_Servers(t *testing.T) {
-	dir, logs := t.TempDir(), newLogs(t)
+	dir, logs := t.TempDir(), testproc.NewLog(t)
 	var urls []string
 	serve := func(flags ...string) *exec.Cmd {
 		port, err := testport.Find()

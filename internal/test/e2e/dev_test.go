@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/testproc"
 )
 
 // TestDev runs `muster dev` as `make run` does, three times over one directory,
@@ -126,7 +128,7 @@ func TestDev_Deleted(t *testing.T) {
 	command(t, "ip", "netns", "add", d.netns)
 	t.Cleanup(func() {
 		command(t, "ip", "netns", "del", d.netns)
-		sweepGroups(d.netns)
+		testproc.SweepGroups(d.netns)
 	})
 	command(t, "ip", "-n", d.netns, "link", "set", "lo", "up")
 	inside := func(args ...string) string {

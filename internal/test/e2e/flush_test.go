@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,7 +21,7 @@ import (
 // also wait for the time stamp of the file.
 func TestCommit_IsFlushedBeforeItsAnswer(t *testing.T) {
 	net, data, traces := newNetwork(t, 0), t.TempDir(), t.TempDir()
-	server := net.start(hostServer, newLogs(t), "server", "--data-dir", data, "--acme-directory", "none")
+	server := net.start(hostServer, testproc.NewLog(t), "server", "--data-dir", data, "--acme-directory", "none")
 	api, err := client.New(client.Options{Key: firstKey(t, data), Transport: net.transport(hostServer)})
 	must(t, err)
 	defer api.Close()

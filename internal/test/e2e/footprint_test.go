@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
@@ -39,8 +40,8 @@ func (f footprint) String() string {
 // measureFootprint measures the server, an agent and all that they have started, except the apps.
 func (s *pathSite) measureFootprint(l *lightNode) footprint {
 	f := footprint{mebibytes: map[string]float64{}}
-	ours := func(p process) bool { return p.pid == s.server.Process.Pid || p.pid == l.agent.Process.Pid }
-	for _, pid := range processTree(ours) {
+	ours := func(p testproc.Process) bool { return p.PID == s.server.Process.Pid || p.PID == l.agent.Process.Pid }
+	for _, pid := range testproc.Tree(ours) {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		fields := strings.Fields(string(stat))
 		if len(fields) < 17 || fields[1] == "(busybox)" {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -84,8 +83,8 @@ func newHostServer(t *testing.T, options ...string) *hosts {
 // newHostServerFor is newHostServer for a number of light hosts.
 func newHostServerFor(t *testing.T, lights int, options ...string) *hosts {
 	t.Helper()
-	h := &hosts{t: t, net: newNetwork(t, lights), dir: t.TempDir(), log: newLogs(t), lights: lights}
-	sweepInstances()
+	h := &hosts{t: t, net: newNetwork(t, lights), dir: t.TempDir(), log: testproc.NewLog(t), lights: lights}
+	testproc.SweepAbandoned()
 	h.serverArgs = append([]string{
 		"server", "--data-dir", filepath.Join(h.dir, "server"), "--listen", "0.0.0.0:9000",
 		"--allowed-hosts", addressOf(hostServer), "--heartbeat-interval", "1s",
@@ -193,7 +192,7 @@ func (h *hosts) close() {
 	if h.afterClose != nil {
 		h.afterClose()
 	}
-	if left := instancesOf(h.net.id); len(left) > 0 {
+	if left := testproc.Instances(h.net.id); len(left) > 0 {
 		h.t.Errorf("instances are left: %s", strings.Join(left, " "))
 	}
 	mounts, _ := os.ReadFile("/proc/self/mountinfo")
@@ -212,7 +211,7 @@ func (h *hosts) close() {
 			h.t.Errorf("left on %s: %s", l.id(), left)
 		}
 	}
-	sweepGroups(h.net.id)
+	testproc.SweepGroups(h.net.id)
 }
 
 // terminateAll ends the instances, each on its node, for as long as ctx lasts.
@@ -362,66 +361,4 @@ func (y *heavyNode) upgrade(t *testing.T) {
 	y.Run(t, "systemctl", "stop", "muster-agent.service")
 	y.node.upgrade(t)
 	y.Run(t, "systemctl", "start", "muster-agent.service")
-}
-
-// instancesOf returns the cgroups of instances of a test, as their machines are named.
-func instancesOf(id string) []string {
-	var names []string
-	for _, dir := range testGroups(id) {
-		if name := filepath.Base(dir); strings.Contains(name, "-i-") && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// testGroups returns the cgroups of a test, parents first.
-func testGroups(id string) []string {
-	var dirs []string
-	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && strings.Contains(path+"/", "/"+id+"/") {
-			dirs = append(dirs, path)
-		}
-		return nil
-	})
-	return dirs
-}
-
-// sweepGroups ends what runs in a test's cgroups and removes them, with the networks of the instances.
-func sweepGroups(id string) {
-	for _, name := range instancesOf(id) {
-		_ = exec.Command("ip", "netns", "del", name).Run()
-	}
-	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		dirs := testGroups(id)
-		if len(dirs) == 0 {
-			return
-		}
-		for _, dir := range slices.Backward(dirs) {
-			_ = os.WriteFile(filepath.Join(dir, "cgroup.kill"), []byte("1"), 0) // only cgroup2 has it
-			_ = syscall.Rmdir(dir)
-		}
-	}
-}
-
-// sweepInstances removes what tests left that were killed.
-func sweepInstances() {
-	dead := map[string]bool{}
-	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), "muster-fresh-") {
-			return fs.SkipDir // the tests in a fresh Debian have PIDs of another namespace, which look dead here
-		}
-		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), networkPrefix) {
-			digits, _, _ := strings.Cut(strings.TrimPrefix(entry.Name(), networkPrefix), "-")
-			pid, convErr := strconv.Atoi(digits)
-			if convErr == nil && syscall.Kill(pid, 0) != nil {
-				dead[entry.Name()] = true
-			}
-			return fs.SkipDir
-		}
-		return nil
-	})
-	for id := range dead {
-		sweepGroups(id)
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 )
 
 // ingressSite has a light host and one with systemd, which both answer for the app prod/web.
@@ -84,8 +85,8 @@ func (s *ingressSite) upgradeAgents() {
 	for _, n := range []losable{s.light[0], s.heavy} {
 		count := func() int {
 			return len(slices.DeleteFunc(n.processes(), func(pid int) bool {
-				p, _ := readProcess(pid)
-				return !strings.Contains(p.command, "\x00shim\x00ingress\x00")
+				p, _ := testproc.Read(pid)
+				return !strings.Contains(p.Command, "\x00shim\x00ingress\x00")
 			}))
 		}
 		socket, err := s.caller(n.number(), false).openSocket()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
@@ -27,7 +28,7 @@ func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
 	if _, err := s.api.BackUpProject(t.Context(), "shop"); err != nil {
 		t.Fatal(err)
 	}
-	groups := testGroups(s.net.id)
+	groups := testproc.Groups(s.net.id)
 	until(t, "a replica is paused", func() bool {
 		return slices.ContainsFunc(groups, func(dir string) bool {
 			text, _ := os.ReadFile(dir + "/cgroup.events")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -35,8 +36,8 @@ const (
 
 func newGated(t *testing.T) *gated {
 	t.Helper()
-	g := &gated{t: t, net: newNetwork(t, hostBetween), dir: t.TempDir(), log: newLogs(t)}
-	t.Cleanup(func() { sweepGroups(g.net.id) })
+	g := &gated{t: t, net: newNetwork(t, hostBetween), dir: t.TempDir(), log: testproc.NewLog(t)}
+	t.Cleanup(func() { testproc.SweepGroups(g.net.id) })
 	return g
 }
 

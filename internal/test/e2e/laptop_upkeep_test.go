@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"sync"
+
+	"github.com/muster-cloud/muster/internal/test/checkout"
 )
 
 // serveOutside runs a real S3 server and a mock for the targets of alerts, and returns the paths that the mock has
@@ -46,8 +48,8 @@ echo 'for name in $(uniq -d /data/customers); do echo "duplicate customer: $name
 	out := l.asUser("fails " + rehearse + "; serves second" + hasBothRows)
 	page, err := os.ReadFile("../../../docs/guides/safe-updates.md")
 	check(l.t, err)
-	shown := fencedBlock.FindAllStringSubmatch(string(page), 2)[1][2]
-	if missing := missingLine(out, shown); missing != "" {
+	shown := checkout.FencedBlock.FindAllStringSubmatch(string(page), 2)[1][2]
+	if missing := checkout.MissingLine(out, shown); missing != "" {
 		l.t.Errorf("the rehearsal lacks the line %q:\n%s", missing, out)
 	}
 	l.asUser("echo 'echo ann >/data/customers' >migrate.sh; echo third >www/index.html")

@@ -1,18 +1,15 @@
 package e2e_test
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -37,48 +34,6 @@ func (l lossTimes) flags() []string {
 	}
 }
 
-// process is a process of this machine.
-type process struct {
-	pid, parent int
-	ended       bool
-	command     string // words end with NUL
-}
-
-func readProcess(pid int) (p process, found bool) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return p, false
-	}
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	p = process{pid: pid, ended: fields[0] == "Z" || fields[0] == "X", command: string(command)}
-	p.parent, _ = strconv.Atoi(fields[1])
-	return p, true
-}
-
-func isAlive(pid int) bool {
-	p, found := readProcess(pid)
-	return found && !p.ended
-}
-
-// processTree returns the processes that root selects, and then their descendants.
-func processTree(root func(process) bool) (pids []int) {
-	children := map[int][]int{}
-	paths, _ := filepath.Glob("/proc/[0-9]*")
-	for _, path := range paths {
-		pid, _ := strconv.Atoi(filepath.Base(path))
-		if p, found := readProcess(pid); found && !p.ended && root(p) {
-			pids = append(pids, pid)
-		} else if found {
-			children[p.parent] = append(children[p.parent], pid)
-		}
-	}
-	for k := 0; k < len(pids); k++ {
-		pids = append(pids, children[pids[k]]...)
-	}
-	return pids
-}
-
 // losable is a host to which things can happen.
 type losable interface {
 	hostNode
@@ -90,21 +45,15 @@ type losable interface {
 func (l *lightNode) number() int { return l.k }
 
 func (l *lightNode) processes() []int {
-	return processTree(func(p process) bool {
-		return strings.Contains(p.command, l.state+"/") || strings.Contains(p.command, l.state+"\x00")
+	return testproc.Tree(func(p testproc.Process) bool {
+		return strings.Contains(p.Command, l.state+"/") || strings.Contains(p.Command, l.state+"\x00")
 	})
 }
 
 func (y *heavyNode) number() int { return heavyHost }
 
 func (y *heavyNode) processes() []int {
-	return processTree(func(p process) bool { return p.pid == y.PID() })
-}
-
-func signalAll(pids []int, signal syscall.Signal) {
-	for _, pid := range pids {
-		_ = syscall.Kill(pid, signal)
-	}
+	return testproc.Tree(func(p testproc.Process) bool { return p.PID == y.PID() })
 }
 
 // suspend stops every process of a host, as a suspended machine does.
@@ -112,11 +61,11 @@ func suspend(t *testing.T, host losable) (thaw func()) {
 	var stopped []int
 	for more := true; more; {
 		fresh := slices.DeleteFunc(host.processes(), func(pid int) bool { return slices.Contains(stopped, pid) })
-		signalAll(fresh, syscall.SIGSTOP)
+		testproc.SignalAll(fresh, syscall.SIGSTOP)
 		stopped, more = append(stopped, fresh...), len(fresh) > 0
 	}
 	thaw = func() {
-		signalAll(stopped, syscall.SIGCONT)
+		testproc.SignalAll(stopped, syscall.SIGCONT)
 		stopped = nil
 	}
 	t.Cleanup(thaw)
@@ -135,7 +84,7 @@ func (s *appSite) cut(host losable) (mend func()) {
 func (s *appSite) powerOff(l *lightNode) (powerOn func()) {
 	mend := s.cut(l)
 	suspend(s.t, l)
-	signalAll(l.processes(), syscall.SIGKILL)
+	testproc.SignalAll(l.processes(), syscall.SIGKILL)
 	_ = l.agent.Wait()
 	l.agent = nil
 	powerOn = func() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
@@ -65,7 +66,7 @@ func (s *appSite) loses(p *proxies, how string, lose func(*lightNode) (back func
 
 	back()
 	began = time.Now()
-	until(s.t, "the old replica is gone", func() bool { return len(s.replicas("prod/web")) == 3 && !isAlive(*victim.PID) })
+	until(s.t, "the old replica is gone", func() bool { return len(s.replicas("prod/web")) == 3 && !testproc.IsAlive(*victim.PID) })
 	withinLimit(s.t, "from the return until 3 replicas are left", time.Since(began), 2*lossSettings().heartbeat)
 	if slices.Contains(s.runs(victim.Replica.Release, 3), victim.Node.ID) {
 		s.t.Errorf("a replica is on %s again", victim.Node.ID)
@@ -146,10 +147,10 @@ type singleton struct {
 
 // pids returns the processes of its replicas.
 func (s *singleton) pids() (pids []int) {
-	processTree(func(p process) bool {
-		if strings.HasPrefix(p.command, "sh\x00") && strings.HasSuffix(p.command, s.marker+"\x00") {
-			if parent, _ := readProcess(p.parent); parent.command != p.command { // not between fork and exec
-				pids = append(pids, p.pid)
+	testproc.Tree(func(p testproc.Process) bool {
+		if strings.HasPrefix(p.Command, "sh\x00") && strings.HasSuffix(p.Command, s.marker+"\x00") {
+			if parent, _ := testproc.Read(p.Parent); parent.Command != p.Command { // not between fork and exec
+				pids = append(pids, p.PID)
 			}
 		}
 		return false
@@ -183,7 +184,7 @@ func (s *singleton) awaitSuccessor(old int) (gap time.Duration) {
 	var last time.Time
 	until(s.t, "the replica runs elsewhere", func() bool {
 		replaced := slices.ContainsFunc(s.pids(), func(pid int) bool { return pid != old })
-		if isAlive(old) {
+		if testproc.IsAlive(old) {
 			last = time.Now()
 			gap = 0
 		} else {
@@ -218,7 +219,7 @@ func TestLoss_Exclusive(t *testing.T) {
 		}
 		began := time.Now()
 		thaw()
-		until(t, "the old replica ends", func() bool { return !isAlive(old) })
+		until(t, "the old replica ends", func() bool { return !testproc.IsAlive(old) })
 		withinLimit(t, fmt.Sprint("overlap after the thaw of ", host.id(), ", connected: ", connected),
 			time.Since(began), time.Second)
 		mend()

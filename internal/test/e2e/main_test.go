@@ -1,11 +1,12 @@
 package e2e_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -71,33 +72,7 @@ func longTests() []string {
 	}
 }
 
-// runInOwnHome runs a test with new directories for everything that commands store and look up on a machine.
+// runInOwnHome runs a test in a home whose PATH has the tools.
 func runInOwnHome(run func() int) int {
-	dir, err := os.MkdirTemp("", "muster-home-")
-	if err == nil {
-		defer os.RemoveAll(dir)
-		err = setUpHome(dir)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return run()
-}
-
-func setUpHome(dir string) error {
-	self, err := os.Executable()
-	bin := filepath.Join(dir, "bin")
-	problems := []error{err, os.Mkdir(bin, 0o755)}
-	for name := range tools() {
-		problems = append(problems, os.Symlink(self, filepath.Join(bin, name)))
-	}
-	for name, value := range homeIn(dir) {
-		problems = append(problems, os.Mkdir(value, 0o700), os.Setenv(name, value))
-	}
-	path := filepath.Dir(os.Getenv(program.Variable)) + ":" + bin + ":" + os.Getenv("PATH") + ":/usr/sbin"
-	problems = append(problems, os.Setenv("PATH", path))
-	problems = append(problems, os.Setenv("MUSTER_DEFAULT_REGISTRY", "none")) // no test asks Docker Hub for an image
-	problems = append(problems, os.Setenv("MUSTER_ACME_RESOLVER", "none"))    // nor DNS for an authority or a host
-	return errors.Join(problems...)
+	return program.InOwnHome(run, slices.Collect(maps.Keys(tools()))...)
 }

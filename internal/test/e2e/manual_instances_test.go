@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/checkout"
 )
 
 // TestManual_Instances runs the guide of instances in the cluster of `make run`. So no name in the guide may be that of
@@ -11,12 +13,12 @@ import (
 func TestManual_Instances(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/guides/instances.md")
 	check(t, err)
-	c := newCheckout(t)
-	c.runCommand(pageCommand{command: "make run"})
-	check(t, os.Mkdir(filepath.Join(c.dir, "site"), 0o755))
-	check(t, os.WriteFile(filepath.Join(c.dir, "site/index.html"), []byte("uploaded"), 0o644))
+	c := checkout.New(t)
+	c.Run("make run")
+	check(t, os.Mkdir(filepath.Join(c.Dir, "site"), 0o755))
+	check(t, os.WriteFile(filepath.Join(c.Dir, "site/index.html"), []byte("uploaded"), 0o644))
 
-	c.runBlocks(string(guide))
+	c.RunBlocks(string(guide))
 
-	c.awaitText("muster registration query --service homepage", "REGISTERED")
+	c.AwaitText("muster registration query --service homepage", "REGISTERED")
 }

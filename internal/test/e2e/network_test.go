@@ -18,14 +18,11 @@ import (
 	"github.com/vishvananda/netns"
 
 	"github.com/muster-cloud/muster/internal/sys/thread"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 )
 
 // hostServer is the number of the server's host.
 const hostServer = 0
-
-// networkPrefix begins the names of the namespaces; the process of their test
-// follows.
-const networkPrefix = "muster-net-"
 
 // network is a switch with hosts on it, each a network namespace, whose links can
 // be cut. All is gone at the end of the test.
@@ -40,7 +37,7 @@ func newNetwork(t testing.TB, agents int) *network {
 	if os.Geteuid() != 0 {
 		t.Fatal("this test makes networks: run it as root")
 	}
-	n := &network{t: t, id: fmt.Sprintf("%s%d-%08x", networkPrefix, os.Getpid(), rand.Uint32())} // tests may overlap
+	n := &network{t: t, id: fmt.Sprintf("%s%d-%08x", testproc.Prefix, os.Getpid(), rand.Uint32())} // tests may overlap
 	t.Cleanup(func() {
 		for _, path := range namespaces(n.id) {
 			_ = exec.Command("ip", "netns", "del", filepath.Base(path)).Run()
@@ -100,23 +97,6 @@ func (n *network) start(k int, logs *os.File, args ...string) *exec.Cmd {
 		_ = process.Wait()
 	})
 	return process
-}
-
-// newLogs is a file for what processes say; its end is shown when the test fails.
-func newLogs(t testing.TB) *os.File {
-	t.Helper()
-	logs, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			b, _ := os.ReadFile(logs.Name())
-			t.Logf("the logs end with:\n%s", b[max(0, len(b)-8000):])
-		}
-		_ = logs.Close()
-	})
-	return logs
 }
 
 // transport connects from a host.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 
 	"github.com/minio/minio-go/v7"
@@ -156,7 +157,7 @@ func TestOCI_PostgreSQLIsRecovered(t *testing.T) {
 	recovered := d.replicas("db")[1].ID
 	mend()
 	d.prints(found[2]+" "+lost.id(), "volume", "list")
-	if replicas := d.replicas("db"); isAlive(*old.PID) || len(replicas) != 1 || replicas[0].ID != recovered {
+	if replicas := d.replicas("db"); testproc.IsAlive(*old.PID) || len(replicas) != 1 || replicas[0].ID != recovered {
 		t.Errorf("after the return of the node, the replicas are %+v", replicas)
 	}
 	command(t, "test", "-s", filepath.Join(lost.state, "volumes", found[2], "PG_VERSION"))

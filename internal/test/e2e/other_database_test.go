@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/testproc"
 )
 
 // TestAgent_OutlivesAnotherDatabase has the server start with another database for a while, as after a wrong restore or
@@ -15,7 +17,7 @@ func TestAgent_OutlivesAnotherDatabase(t *testing.T) {
 	g := &twoMachines{gated: newGated(t)}
 	healthy := func() bool { return strings.Contains(g.muster("node", "list"), " HEALTHY") }
 	begin := func(more ...string) (agent *exec.Cmd, refused func() bool) {
-		log := newLogs(t)
+		log := testproc.NewLog(t)
 		return g.net.start(hostNodeA, log, g.agentArgs(hostNodeA, more...)...), func() bool {
 			text, err := os.ReadFile(log.Name())
 			return err == nil && strings.Contains(string(text), "then muster agent --join TOKEN@HOST on this machine")

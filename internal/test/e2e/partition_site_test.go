@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -82,7 +83,7 @@ func TestWeather(t *testing.T) {
 
 func newPartitionSite(t *testing.T) *partitionSite {
 	w := &partitionSite{t: t, net: newNetwork(t, weatherAgents), dir: t.TempDir()}
-	logs := newLogs(t)
+	logs := testproc.NewLog(t)
 	w.server = w.net.start(hostServer, logs, "server", "--data-dir", w.dir, "--listen", "0.0.0.0:9000", "--allowed-hosts", addressOf(hostServer),
 		"--heartbeat-interval", weatherBeat.String(), "--unhealthy-after", weatherUnhealthy.String(), "--prune-after", weatherPrune.String(),
 		"--brake-max", weatherBrakeMax.String(), "--sweep-interval", "100ms")

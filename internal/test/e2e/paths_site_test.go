@@ -22,6 +22,7 @@ import (
 	nodenetwork "github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/sys/thread"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -131,7 +132,7 @@ func (l *lightNode) tunnelName() string { return nodenetwork.New(l.state).Tunnel
 func (l *lightNode) hasTunnel() bool { return l.on("ip", "link", "show", l.tunnelName()).Run() == nil }
 
 func (l *lightNode) tunnelProcesses() []int {
-	return processTree(func(p process) bool { return strings.HasSuffix(p.command, l.state+"/tunnel\x00") })
+	return testproc.Tree(func(p testproc.Process) bool { return strings.HasSuffix(p.Command, l.state+"/tunnel\x00") })
 }
 
 func (l *lightNode) deleteTunnel() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
@@ -85,7 +86,7 @@ func TestPaths_FollowTheNetwork(t *testing.T) {
 	}
 	change("WireGuard", "ip protocol tcp "+dropForeign) // pings still pass
 	s.transfer(a, b, 8)
-	signalAll(a.tunnelProcesses(), syscall.SIGKILL)
+	testproc.SignalAll(a.tunnelProcesses(), syscall.SIGKILL)
 	s.takesAtMost(30*time.Second, "a crashed tunnel returns", func() { s.transfer(b, a, 1) })
 
 	change("no path", dropForeign, dropTunnels)

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
@@ -24,7 +25,7 @@ func TestPaths_BesideAVPN(t *testing.T) {
 	s.launchOn(a, b)
 	s.transfer(a, b, 1)
 	tunnels := a.tunnelProcesses() // none if the kernel has WireGuard
-	signalAll(tunnels, syscall.SIGTERM)
+	testproc.SignalAll(tunnels, syscall.SIGTERM)
 	for _, pid := range tunnels {
 		until(t, "muster-tunnel ends at SIGTERM", func() bool { return !slices.Contains(a.tunnelProcesses(), pid) })
 	}

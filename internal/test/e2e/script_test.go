@@ -26,18 +26,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/program"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
-
-// homeIn are the variables that say where a command keeps and finds things.
-func homeIn(dir string) map[string]string {
-	return map[string]string{
-		"MUSTER_RUN_DIR":  filepath.Join(dir, "run"),
-		"XDG_CONFIG_HOME": filepath.Join(dir, "config"),
-	}
-}
 
 func TestScripts(t *testing.T) {
 	tier.Require(t, tier.CI, tier.Namespaces, "busybox")
@@ -81,18 +74,18 @@ func runScripts(t *testing.T, need string) {
 			if err != nil {
 				return err
 			}
-			program, err := exec.LookPath("muster")
+			muster, err := exec.LookPath("muster")
 			if err != nil {
 				return err
 			}
-			for name, value := range homeIn(env.WorkDir) {
+			for name, value := range program.HomeIn(env.WorkDir) {
 				if err := os.Mkdir(value, 0o700); err != nil {
 					return err
 				}
 				env.Setenv(name, value)
 			}
 			env.Setenv("MUSTER_DEFAULT_REGISTRY", "none")
-			env.Setenv("MUSTER", program)
+			env.Setenv("MUSTER", muster)
 			env.Setenv("PORT", port)
 			env.Setenv("DATA", filepath.Join(env.WorkDir, "data"))
 			env.Setenv("MUSTER_SERVER", "http://127.0.0.1:"+port)

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -66,7 +67,7 @@ func (c *trio) data(k int) string { return filepath.Join(c.disk(k), "data") }
 func newTrio(t *testing.T, flags ...string) *trio {
 	c := &trio{t: t, net: newNetwork(t, clientHost), dir: t.TempDir()}
 	for k := range c.logs {
-		c.logs[k] = newLogs(t)
+		c.logs[k] = testproc.NewLog(t)
 	}
 	for k := range c.servers {
 		image := c.disk(k) + ".ext4"

@@ -6,20 +6,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/checkout"
 	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // TestSSHKeys_KeepTheirOptions logs in to a real sshd as both users, after a real cloud-init has run.
 func TestSSHKeys_KeepTheirOptions(t *testing.T) {
 	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh")
-	c := openCheckout(t)
+	c := checkout.NewShared(t)
 	archive, err := filepath.EvalSymlinks(debianLink)
 	check(t, err)
-	c.startDev("", "--cpus 8")
-	c.runCommand(pageCommand{command: `set -e; bin/muster image import debian ` + archive + `
+	c.StartDev("", "--cpus 8")
+	c.Run(`set -e; bin/muster image import debian ` + archive + `
 for key in plain limited own; do ssh-keygen -q -t ed25519 -N '' -f $key; done
-echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
-	own, err := os.ReadFile(c.dir + "/own.pub")
+echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`)
+	own, err := os.ReadFile(c.Dir + "/own.pub")
 	check(t, err)
 	const keys, forced = "#cloud-config\nssh_authorized_keys:\n- ", `command="echo forced" `
 	// Only cloud-init can see the keys of a template, as those of an #include.
@@ -29,10 +30,10 @@ echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
 		"restricted": {keys + forced, "Please login as", "forced"},
 		"unreadable": {template + forced, "forced", "forced"},
 	} {
-		check(t, os.WriteFile(c.dir+"/data", []byte(data.beforeKey+string(own)), 0o600))
-		c.runCommand(pageCommand{command: "bin/muster instance launch --image debian --name " + name +
-			" --ssh-key plain.pub --ssh-key limited.line --user-data data --wait --wait-timeout 10m"})
-		says(t, c.awaitText("bin/muster instance show "+name, ""), "SUCCEEDED")
+		check(t, os.WriteFile(c.Dir+"/data", []byte(data.beforeKey+string(own)), 0o600))
+		c.Run("bin/muster instance launch --image debian --name " + name +
+			" --ssh-key plain.pub --ssh-key limited.line --user-data data --wait --wait-timeout 10m")
+		says(t, c.AwaitText("bin/muster instance show "+name, ""), "SUCCEEDED")
 		for _, login := range []struct{ user, key, want string }{
 			{"root", "plain", "root"},
 			{"debian", "plain", "debian"},
@@ -41,7 +42,7 @@ echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
 			{"root", "own", data.asRoot},
 			{"debian", "own", data.asUser},
 		} {
-			got := c.awaitText("bin/muster ssh "+login.user+"@"+name+" -- -q -F /dev/null -i "+login.key+
+			got := c.AwaitText("bin/muster ssh "+login.user+"@"+name+" -- -q -F /dev/null -i "+login.key+
 				" -o IdentitiesOnly=yes -o BatchMode=yes -o UserKnownHostsFile=known id -un", "")
 			if !strings.HasPrefix(got, login.want) {
 				t.Errorf("%s@%s with the key %s prints %q, want %q", login.user, name, login.key, got, login.want)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
@@ -174,10 +175,10 @@ func newUpgrade(t *testing.T, commit string) *upgrade {
 	if commit != firstRelease {
 		t.Setenv("MUSTER_VOLUME_BACKUP_TO", t.TempDir())
 	}
-	u := &upgrade{made: map[string]string{}, hosts: &hosts{t: t, net: newNetwork(t, heavyHost-1), dir: t.TempDir(), log: newLogs(t)}}
+	u := &upgrade{made: map[string]string{}, hosts: &hosts{t: t, net: newNetwork(t, heavyHost-1), dir: t.TempDir(), log: testproc.NewLog(t)}}
 	u.release = commit
 	u.phase.Store("before the upgrade")
-	sweepInstances()
+	testproc.SweepAbandoned()
 	u.serve(old)
 	t.Cleanup(func() {
 		u.endServer()

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/testproc"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
@@ -173,7 +174,7 @@ func TestBackups_APauseEndsWithoutTheAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	var events []string
-	for _, dir := range testGroups(s.net.id) {
+	for _, dir := range testproc.Groups(s.net.id) {
 		events = append(events, dir+"/cgroup.events")
 	}
 	paused := func() bool {
@@ -256,7 +257,7 @@ func TestBackups_ARemovedNodeJoinsAgain(t *testing.T) {
 	l.join = s.invite()
 	l.start(t, "muster")
 	s.prints(kept[1]+" "+l.id(), "volume", "list")
-	if isAlive(*old.PID) {
+	if testproc.IsAlive(*old.PID) {
 		t.Error("the old replica runs on")
 	}
 	s.backUp("notes")

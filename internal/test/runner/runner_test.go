@@ -21,7 +21,8 @@ func TestPlan(t *testing.T) {
 	if p, err := newPlan(tests, tier.All, nothing); err != nil || len(p.run) != len(tests) {
 		t.Errorf("no tier runs %v", p.leftOut)
 	}
-	readme, journey := tier.Test{Package: e2e, Name: "TestManual_README"}, tier.Test{Package: e2e, Name: "TestJourney"}
+	readme := tier.Test{Package: "internal/test/readme", Name: "TestManual_README"}
+	journey := tier.Test{Package: e2e, Name: "TestJourney"}
 	if p, _ := newPlan(tests, tier.Quick, nothing); !p.privileged[readme] || slices.Contains(p.run, journey) {
 		t.Errorf("the quick tier leaves out %v", p.leftOut)
 	}

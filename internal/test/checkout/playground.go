@@ -1,4 +1,4 @@
-package e2e_test
+package checkout
 
 import (
 	"context"
@@ -12,31 +12,28 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/ssetest"
+	"github.com/muster-cloud/muster/internal/test/wait"
 )
 
 const tabsDir = "../../../server/console/ui/tabs/"
 
-// playground sends the operations of the playground's tabs by curl.
-type playground struct {
+// Playground sends the operations of the playground's tabs by curl.
+type Playground struct {
 	t    *testing.T
 	curl []string        // the command, with the address and the key
 	sent map[string]bool // by the name of the operation
 }
 
-func (j *journey) runPlaygroundTabs() {
-	p := playground{t: j.t, curl: []string{
-		"nsenter", "--net=/run/netns/" + j.net.host(laptop), "curl", "--cacert", os.Getenv("MUSTER_CA"),
-		"-H", "Authorization: Bearer " + os.Getenv("MUSTER_KEY"), os.Getenv("MUSTER_SERVER") + "/graphql",
-	}}
-	p.runTabs((*playground).deploy)
+// NewPlayground returns a playground that uses a curl command, which has the address of the API and a key.
+func NewPlayground(t *testing.T, curl ...string) *Playground { return &Playground{t: t, curl: curl} }
+
+// Playground returns the playground of the checkout's server.
+func (c *Checkout) Playground() *Playground {
+	return NewPlayground(c.t, "curl", "-H", "Authorization: Bearer "+c.Key(), api)
 }
 
-func (c *checkout) playground() *playground {
-	return &playground{t: c.t, curl: []string{"curl", "-H", "Authorization: Bearer " + c.key(), checkoutAPI}}
-}
-
-// runTabs runs every operation unchanged. curl follows the Watch tab by server-sent events, is ended, and resumes.
-func (p *playground) runTabs(deploy func(*playground)) {
+// RunTabs runs every operation unchanged. curl follows the Watch tab by server-sent events, is ended, and resumes.
+func (p *Playground) RunTabs(deploy func(*Playground)) {
 	p.run("look", "Look")
 	events, stop := p.watch("")
 	events.Await("SYNCED")
@@ -68,13 +65,14 @@ func (p *playground) runTabs(deploy func(*playground)) {
 }
 
 // changePort updates the registered service, which stays healthy without another report.
-func (p *playground) changePort() {
+func (p *Playground) changePort() {
 	const request = `{"query": "mutation { updateService(input: {id: \"play-api\", port: 8081}) { service { port } } }"}`
-	says(p.t, command(p.t, p.curl[0], slices.Concat(p.curl[1:], []string{"-sS", "--noproxy", "*", "--json", request})...), "8081")
-	until(p.t, "the feed has the new port", func() bool { return strings.Contains(p.run("find", "Find"), `"port":8081`) })
+	wantText(p.t, p.post(request), "8081")
+	wait.Until(p.t, "the feed has the new port", func() bool { return strings.Contains(p.run("find", "Find"), `"port":8081`) })
 }
 
-func (p *playground) deploy() {
+// Deploy runs the tab Deploy on a real node.
+func (p *Playground) Deploy() {
 	events, stop := p.watch("")
 	defer stop()
 	events.Await("SYNCED")
@@ -84,26 +82,27 @@ func (p *playground) deploy() {
 	events.Await(`"name":"play-site"`, `"status":"TERMINATED"`)
 }
 
-func (p *playground) deployWithoutContainers() {
-	says(p.t, p.request("deploy", "Deploy"), `"query":"# Needs containers`)
-	says(p.t, p.send("deploy", "Deploy"), `"message":"a simulated node cannot`)
-	says(p.t, p.send("deploy", "Remove"), "NOT_FOUND")
+// DeployWithoutContainers requires that a simulated node refuses the tab Deploy.
+func (p *Playground) DeployWithoutContainers() {
+	wantText(p.t, p.request("deploy", "Deploy"), `"query":"# Needs containers`)
+	wantText(p.t, p.send("deploy", "Deploy"), `"message":"a simulated node cannot`)
+	wantText(p.t, p.send("deploy", "Remove"), "NOT_FOUND")
 }
 
-func (p *playground) awaitFeed(service string, isListed bool) {
+func (p *Playground) awaitFeed(service string, isListed bool) {
 	p.t.Helper()
-	until(p.t, "the feed follows the health of "+service, func() bool {
+	wait.Until(p.t, "the feed follows the health of "+service, func() bool {
 		return strings.Contains(p.run("find", "Find"), `"service":"`+service) == isListed
 	})
 }
 
-func (p *playground) checkAllWereSent() {
+func (p *Playground) checkAllWereSent() {
 	operation := regexp.MustCompile(`(?m)^(?:query|mutation|subscription) (\w+)`)
 	files, err := filepath.Glob(tabsDir + "*.graphql")
-	check(p.t, err)
+	mustSucceed(p.t, err)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		check(p.t, err)
+		mustSucceed(p.t, err)
 		for _, m := range operation.FindAllStringSubmatch(string(text), -1) {
 			if !p.sent[m[1]] {
 				p.t.Errorf("the test does not run %s of %s", m[1], file)
@@ -112,19 +111,24 @@ func (p *playground) checkAllWereSent() {
 	}
 }
 
+// post sends a request that no tab has, and returns the answer.
+func (p *Playground) post(request string) string {
+	return output(p.t, p.curl[0], slices.Concat(p.curl[1:], []string{"-sS", "--noproxy", "*", "--json", request})...)
+}
+
 // request returns what the playground sends for an operation of a tab.
-func (p *playground) request(tab, operation string) string {
+func (p *Playground) request(tab, operation string) string {
 	query, err := os.ReadFile(tabsDir + tab + ".graphql")
-	check(p.t, err)
+	mustSucceed(p.t, err)
 	variables, _ := os.ReadFile(tabsDir + tab + ".json") // most tabs have none
 	request, err := json.Marshal(map[string]any{
 		"query": string(query), "operationName": operation, "variables": json.RawMessage(variables),
 	})
-	check(p.t, err)
+	mustSucceed(p.t, err)
 	return string(request)
 }
 
-func (p *playground) command(ctx context.Context, tab, operation string, args ...string) *exec.Cmd {
+func (p *Playground) command(ctx context.Context, tab, operation string, args ...string) *exec.Cmd {
 	if p.sent == nil {
 		p.sent = map[string]bool{}
 	}
@@ -133,7 +137,7 @@ func (p *playground) command(ctx context.Context, tab, operation string, args ..
 	return exec.CommandContext(ctx, p.curl[0], slices.Concat(p.curl[1:], common, args)...)
 }
 
-func (p *playground) send(tab, operation string) string {
+func (p *Playground) send(tab, operation string) string {
 	p.t.Helper()
 	out, err := p.command(p.t.Context(), tab, operation).CombinedOutput()
 	if err != nil {
@@ -143,17 +147,17 @@ func (p *playground) send(tab, operation string) string {
 }
 
 // run is send for an operation that must succeed.
-func (p *playground) run(tab, operation string) string {
+func (p *Playground) run(tab, operation string) string {
 	p.t.Helper()
 	out := p.send(tab, operation)
-	if !strings.HasPrefix(out, `{"data":`) || strings.Contains(out, `"errors":`) {
+	if !isSuccess(out) {
 		p.t.Fatalf("%s: %s", operation, out)
 	}
 	return out
 }
 
 // runTwice is run for a mutation whose repetition must return the same object.
-func (p *playground) runTwice(tab, operation string) {
+func (p *Playground) runTwice(tab, operation string) {
 	p.t.Helper()
 	id := regexp.MustCompile(`"id":"[^"]+"`)
 	first, second := id.FindString(p.run(tab, operation)), id.FindString(p.run(tab, operation))
@@ -162,12 +166,12 @@ func (p *playground) runTwice(tab, operation string) {
 	}
 }
 
-func (p *playground) watch(lastID string) (_ *ssetest.Stream, stop func()) {
+func (p *Playground) watch(lastID string) (_ *ssetest.Stream, stop func()) {
 	ctx, stop := context.WithCancel(p.t.Context())
 	curl := p.command(ctx, "watch", "Watch", "-H", "Accept: text/event-stream", "-H", "Last-Event-ID: "+lastID)
 	out, err := curl.StdoutPipe()
-	check(p.t, err)
-	check(p.t, curl.Start())
+	mustSucceed(p.t, err)
+	mustSucceed(p.t, curl.Start())
 	p.t.Cleanup(func() { _ = curl.Wait() })
 	return ssetest.Read(p.t, out), stop
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -54,6 +55,7 @@ func awaitInWhy(t *testing.T, api *client.Client, text string) {
 }
 
 func TestBackup_ANewSeriesInABucketWaitsForTheKey(t *testing.T) {
+	tier.Require(t, tier.CI)
 	place, uploads := uploadOnlyBucket(t, "")
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place}})
 	defer run(t, s)()
@@ -75,6 +77,7 @@ func TestBackup_ANewSeriesInABucketWaitsForTheKey(t *testing.T) {
 
 // The upgrade stops no series, even if the cluster has no key and the server may not read the old backups.
 func TestBackup_APlainSeriesInABucketContinuesAfterTheUpgrade(t *testing.T) {
+	tier.Require(t, tier.CI)
 	dir := t.TempDir()
 	before := open(t, server.Options{DataDir: dir})
 	stop := run(t, before)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store/restore"
@@ -38,6 +39,7 @@ func backedUp(t *testing.T, c *client.Client, images bool) []byte {
 
 // A backup has one revision, also while others write, and a server restored from it is the same to its members.
 func TestBackup_RestoresTheServer(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := newSecured(t, server.Options{})
 	c := s.client(s.trust(), s.admin)
@@ -101,6 +103,7 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 }
 
 func TestRestore_Refuses(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/backup/drill"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store"
 )
 
 func TestDrill_PublishesToNoOutsideFeed(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	outside, url := openWithFeed(t, t.TempDir())
 	defer run(t, outside)()

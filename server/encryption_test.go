@@ -141,6 +141,7 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 }
 
 func TestEncryption_ListsOnlyPlainBackups(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	identity, err := age.GenerateHybridIdentity()
 	check(t, err)

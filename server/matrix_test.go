@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // rule is what was decided about a field of the schema. It is written by hand and not
@@ -31,6 +33,7 @@ func passes() []string { return []string{"", "CONFLICT", "UNAVAILABLE"} }
 
 // The schema's every field has a rule here, and every rule its field.
 func TestMatrix_Fields(t *testing.T) {
+	tier.Require(t, tier.CI)
 	w := newAccessCluster(t)
 	kinds := map[string]map[string]rule{"query": queries(), "mutation": mutations(), "subscription": subscriptions()}
 	// Queries come first: the mutations create so many objects that a first page can lack the foreign ones.

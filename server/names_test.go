@@ -206,6 +206,7 @@ func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
 }
 
 func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	w := newAccessCluster(t)
 	began := w.must(admin, `{ serverInfo { cursor } }`, "serverInfo", "cursor")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -60,6 +61,7 @@ func ways() map[string]way {
 
 // Every route that is served has a rule here, and every rule its route.
 func TestMatrix_Routes(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	w := newAccessCluster(t)
 	rules := ways()

@@ -53,6 +53,7 @@ func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
 }
 
 func TestUploads_TheLimitIsNamed(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := open(t, server.Options{MaxUpload: 1000})
 	defer run(t, s)()
@@ -67,6 +68,7 @@ func TestUploads_TheLimitIsNamed(t *testing.T) {
 }
 
 func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir})

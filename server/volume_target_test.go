@@ -11,6 +11,7 @@ import (
 )
 
 func TestVolumeTarget_IsTestedAndStored(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	type input = model.SetVolumeBackupTargetInput
 	c, ctx := newSeveral(t, nil), t.Context()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/text/textfile/texttest"
 	"github.com/muster-cloud/muster/model"
 )
@@ -85,6 +86,7 @@ func contains(t *testing.T, text string, parts ...string) {
 }
 
 func TestTranslate_Settings(t *testing.T) {
+	tier.Require(t, tier.CI)
 	const db = "  db: {image: db, volumes: [/data]}\n"
 	for _, c := range [][]string{
 		{web(`command: sh -c 'echo $$A "b"'`), `command:[sh,-c,echo $A \b\]`},

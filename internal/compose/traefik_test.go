@@ -87,6 +87,7 @@ func TestTranslate_TraefikLabels(t *testing.T) {
 }
 
 func TestTranslate_SettingsOfARemovedTraefik(t *testing.T) {
+	tier.Require(t, tier.CI)
 	const (
 		open, locked, off = "[{host:a.example}]", "[{host:a.example,logins:[u:$2y]}]", "[{host:a.example,!traefik.enable}]"
 		config            = "{providers: {docker: {}}, entryPoints: {web: {http: {middlewares: [m@docker]}}}}"

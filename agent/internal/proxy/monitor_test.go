@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
@@ -71,6 +72,7 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 }
 
 func TestRecords_CountAHungRequestAsAServerError(t *testing.T) {
+	tier.Require(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Hang") == "in the body" {

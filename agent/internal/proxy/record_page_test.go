@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestRecords_HaveThePagesThatHaveWorked(t *testing.T) {
+	tier.Require(t, tier.CI)
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.Header.Get("Accept"))
 		if r.URL.Path == "/missing" {

@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func network(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
@@ -190,6 +191,7 @@ func TestRecords(t *testing.T) {
 }
 
 func TestRecords_AreBounded(t *testing.T) {
+	tier.Require(t, tier.CI)
 	s := newSite(t)
 	const requests = 3000
 	for range requests {

@@ -143,6 +143,7 @@ func checkSpellings(t *testing.T, app string) {
 }
 
 func TestSpellings_Mux(t *testing.T) {
+	tier.Require(t, tier.CI)
 	mux := http.NewServeMux()
 	for path, page := range map[string]string{"/": "public", "/admin/": "SECRET", "/admin/hook/": "public"} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, page) })

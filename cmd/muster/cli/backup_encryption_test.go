@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // createBackupKey gives the cluster a backup key, and returns a file with that key.
@@ -56,6 +57,7 @@ func (m *serverMachine) why() string {
 }
 
 func TestBackupCreate_UsesTheBackupKeyUnlessAFlagChoosesOtherwise(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, file := newServerMachine(t), filepath.Join(t.TempDir(), "muster.backup")
 	m.start()
 
@@ -80,6 +82,7 @@ func TestBackupCreate_UsesTheBackupKeyUnlessAFlagChoosesOtherwise(t *testing.T) 
 // A series in a directory is plain until the cluster gets a key. The key then encrypts a new backup at once, with the
 // images beside it.
 func TestBackupTo_IsEncryptedAsSoonAsTheClusterHasAKey(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place)
 	m.expect(exit.OK, "revision", "", "backup", "show", m.awaitBackups(place, 1))
@@ -111,6 +114,7 @@ func TestBackupTo_IsEncryptedAsSoonAsTheClusterHasAKey(t *testing.T) {
 
 // The plain backups that this version has written for lack of a key don't make a series one from before the upgrade.
 func TestBackupTo_UsesAKeyThatWasCreatedWhileTheScheduleWasOff(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place)
 	first := m.awaitBackups(place, 1)
@@ -126,6 +130,7 @@ func TestBackupTo_UsesAKeyThatWasCreatedWhileTheScheduleWasOff(t *testing.T) {
 }
 
 func TestBackupTo_ASeriesThatWasPlainBeforeTheUpgradeStaysPlain(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	key := m.createBackupKey()
@@ -156,6 +161,7 @@ func TestBackupTo_ASeriesThatWasPlainBeforeTheUpgradeStaysPlain(t *testing.T) {
 }
 
 func TestBackupTo_IsPlainOnRequestWithoutANotice(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.createBackupKey()

@@ -9,10 +9,12 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
 
 func TestHelp_HasNoLongList(t *testing.T) {
+	tier.Require(t, tier.CI)
 	for c := range cli.Commands() {
 		_, out, _ := run(nil, append(strings.Fields(c.CommandPath())[1:], "--help")...)
 		for section := range strings.SplitSeq(out, "\n\n") {

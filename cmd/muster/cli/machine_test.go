@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // A command that cannot succeed is refused before ssh is called.
@@ -48,6 +49,7 @@ func TestMachineAdd_RefusesFirst(t *testing.T) {
 
 // The agent's advice names its own flag --id, which `machine add` does not have.
 func TestMachineAdd_AdvisesItsOwnFlagForATakenName(t *testing.T) {
+	tier.Require(t, tier.CI)
 	const program = `#!/bin/sh
 read -r script
 printf '@muster %s\n' 'fact machine ` + runtime.GOARCH + `' 'fact systemd 252' 'fact server 192.0.2.1:9000' ready

@@ -178,6 +178,7 @@ func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
 }
 
 func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("v1", 1)
@@ -413,6 +414,7 @@ func (b blankMachine) hasFile(name, part string) string {
 }
 
 func TestBackupRestore_PrintsTheSettingsWithoutSecrets(t *testing.T) {
+	tier.Require(t, tier.CI)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place, "--acme-directory", "https://ann:hunter2@127.0.0.1:1/")
 	m.await("a backup", func() bool { return len(matches(place+"/*.backup")) > 0 })

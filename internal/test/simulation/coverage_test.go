@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
-	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // exemptMutations has the mutations that no script sends, by the reason.
@@ -35,7 +34,6 @@ func exemptMutations() map[string]string {
 }
 
 func TestMutations_AreGeneratedOrExempt(t *testing.T) {
-	tier.Require(t, tier.Quick)
 	var sent, exempt []string
 	for _, op := range allOperations() {
 		sent = append(sent, strings.Fields(op.mutations)...)

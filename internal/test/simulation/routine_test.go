@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/test/script"
-	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 // routines are short scripts in which each request has to succeed. They begin on a project that has just been updated,
@@ -123,7 +122,6 @@ func TestRoutines(t *testing.T) {
 }
 
 func TestMutations_HaveARoutine(t *testing.T) {
-	tier.Require(t, tier.Quick)
 	demanded := demandedSteps(stepsOfRoutine(strings.Join(routines(), "; "), "shop"))
 	for _, op := range slices.Concat(projectOperations(), nodeOperations(), standaloneOperations()) {
 		needsFault := op.name == "release-brake"

@@ -54,12 +54,8 @@ func seeds(usual int) (all []int) {
 // scenarioSeeds returns the seeds of the scenarios beside the simulation.
 func scenarioSeeds() []int { return seeds(load.Size(2, 8)) }
 
-// quickSeeds are short ones that together move, undo, restore and recover projects. The last is a fleet.
-func quickSeeds() []int { return []int{1, 4, 8} }
-
-// TestSimulation plays the quick seeds, or what the flags select.
+// TestSimulation plays the low seeds, or what the flags select.
 func TestSimulation(t *testing.T) {
-	tier.Require(t, tier.Quick)
 	if text := flagged[string](flagSteps); text != "" {
 		steps, err := script.Parse(text)
 		if err != nil {
@@ -68,22 +64,7 @@ func TestSimulation(t *testing.T) {
 		simulate(t, uint64(flagged[int](flagFirst)), steps)
 		return
 	}
-	if flagged[int](flagSeeds) == 0 && flagged[int](flagFirst) == 1 {
-		simulateSeeds(t, quickSeeds())
-		return
-	}
-	simulateSeeds(t, seeds(len(quickSeeds())))
-}
-
-// TestSimulation_MoreSeeds plays the other low seeds.
-func TestSimulation_MoreSeeds(t *testing.T) {
-	var all []int
-	for k := range load.Size(10, 40) {
-		if !slices.Contains(quickSeeds(), k+1) {
-			all = append(all, k+1)
-		}
-	}
-	simulateSeeds(t, all)
+	simulateSeeds(t, seeds(load.Size(10, 40)))
 }
 
 func simulateSeeds(t *testing.T, seeds []int) {

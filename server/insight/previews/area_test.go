@@ -4,11 +4,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
-func TestMain(m *testing.M) { fixture.Main(m) }
+func TestMain(m *testing.M) {
+	tier.Default(tier.CI)
+	fixture.Main(m)
+}
 
 func TestDescribe_NamesWhatGoesWithAnApp(t *testing.T) {
 	t.Parallel()

@@ -3,7 +3,11 @@ package versions_test
 import (
 	"testing"
 
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
-func TestMain(m *testing.M) { fixture.Main(m) }
+func TestMain(m *testing.M) {
+	tier.Default(tier.CI)
+	fixture.Main(m)
+}

@@ -115,6 +115,7 @@ type Agent struct {
 	log     *slog.Logger // names the node
 
 	fetchDue, passDue, registerDue, storeDue loop.Signal
+	epochDue                                 loop.Signal
 	fetchAwaited, reportAwaited              loop.Signal // end the pauses of rateLimited
 	reportDue                                reporting.Trigger
 
@@ -202,6 +203,7 @@ func New(options Options) (*Agent, error) {
 		reportDue:   reporting.Trigger{Signal: loop.NewSignal()},
 		registerDue: loop.NewSignal(),
 		storeDue:    loop.NewSignal(),
+		epochDue:    loop.NewSignal(),
 
 		fetchAwaited:  loop.NewSignal(),
 		reportAwaited: loop.NewSignal(),
@@ -255,6 +257,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.keepRegistered(ctx) })
 	group.Go(func() error { return a.followAssignments(ctx) })
 	group.Go(func() error { return a.keepOfflinePlan(ctx) })
+	group.Go(func() error { return a.keepEpochStored(ctx) })
 	group.Go(func() error { return a.sendReports(ctx) })
 	group.Go(func() error { return a.watchDriver(ctx) })
 	group.Go(func() error { return a.sessions.Run(ctx) })

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/muster-cloud/muster/agent/credentials"
@@ -80,7 +81,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		Volumes:           report.Volumes,
 		HostPaths:         a.hostPaths(),
 		DiskLimits:        diskLimits,
-		Epoch:             report.Epoch,
+		Epoch:             cmp.Or(report.Epoch, self.Epoch),
 		AppliedRevision:   report.AppliedRevision,
 		Instances:         report.Instances,
 		VolumeDirectories: report.VolumeDirectories,
@@ -97,7 +98,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	if answer.Node == nil || answer.Server == nil {
 		return model.Errorf(model.Internal, "the server registered the node without returning it: see its log")
 	}
-	a.storeIdentity(answer.Node.UID, answer.Server.ClusterUID, answer.Server.Epoch)
+	a.storeIdentity(answer.Node.UID, answer.Server.ClusterUID)
 	a.mu.Lock()
 	a.state.registered = input.Port == a.state.port // if the agent has moved meanwhile, it registers again
 	a.state.otherCluster = false
@@ -117,16 +118,15 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 
 // storeIdentity stores the IDs that the registry has given to this node. If the disk is full, the agent continues and
 // writes them later.
-func (a *Agent) storeIdentity(uid model.NodeUID, cluster, epoch string) {
+func (a *Agent) storeIdentity(uid model.NodeUID, cluster string) {
 	a.options.Credentials.SetCluster(cluster)
 	self, _ := a.identity()
-	if self.UID == uid && self.ClusterUID == cluster && self.Epoch == epoch {
+	if self.UID == uid && self.ClusterUID == cluster {
 		return
 	}
 	err := a.state.file.Update(func(stored *identity.Identity) {
 		stored.UID = uid
 		stored.ClusterUID = cluster
-		stored.Epoch = epoch
 	})
 	if err != nil {
 		a.options.Logger.Error("the node's identity was not stored; a restart loses it",

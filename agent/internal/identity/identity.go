@@ -23,7 +23,7 @@ type Identity struct {
 	UID         model.NodeUID `json:"uid"`        // issued by the registry; empty before the first registration
 	Birth       string        `json:"birth"`      // secret by which a registry knows the agent before it has a UID
 	ClusterUID  string        `json:"clusterUid"` // cluster of the registry that issued UID
-	Epoch       string        `json:"epoch"`      // of the registry's database at the last registration
+	Epoch       string        `json:"epoch"`      // of recent assignments; empty: it has had none
 	Incarnation int64         `json:"incarnation"`
 	BootID      string        `json:"bootId"`
 	// Revive are the machines that a restart of the host has ended and that have not been started again yet.
@@ -178,9 +178,11 @@ func (f *File) Update(change func(*Identity)) error {
 	return f.writeLocked(next)
 }
 
-// Flush writes the changes that update could not write.
+// Flush writes the changes that update could not write. It doesn't wait for a write in progress, which includes them.
 func (f *File) Flush() error {
-	f.writing.Lock()
+	if !f.writing.TryLock() {
+		return nil
+	}
 	defer f.writing.Unlock()
 	if !f.unwritten {
 		return nil

@@ -66,3 +66,35 @@ func TestRestore_EndsTheEphemeralInstancesInTheQueue(t *testing.T) {
 	ended := fixture.WantStatus(t, server, waiting.ID, model.Terminated)
 	fixture.Equal(t, "reason", model.BecauseInstanceLost, ended.ReasonCode())
 }
+
+// A server that was rolled back to a snapshot notices that from the epoch which a restarted agent has stored. It ends
+// the ephemeral instances that were waiting or starting at the snapshot, because they may have run since.
+func TestRestore_RunsNoEphemeralInstanceAgainOnARestartedAgent(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	registration := firstRegistration("a")
+	registration.Features = model.Features()
+	agent := &lastingAgent{fixture.AgentMemory{Node: joinNode(t, server, registration).Node}}
+	job := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Ephemeral: true, Queue: true}
+	starting := server.Launch(t, job)
+	job.NodeSelector = model.Map{"zone": "none"}
+	waiting := server.Launch(t, job)
+	server.Stop()
+	rollBack := backUpDatabase(t, setup.Dir)
+	server = fixture.Open(t, setup)
+	registration.UID = &agent.Node.UID
+	joinNode(t, server, registration)
+	launchOnNode(t, server, "a")
+	lastEpoch := agent.fetch(t, server).Epoch
+	server.Stop()
+
+	rollBack()
+	server = fixture.Open(t, setup)
+	registration.Incarnation++
+	registration.Epoch = lastEpoch // with no applied revision and no container
+	joinNode(t, server, registration)
+
+	fixture.WantStatus(t, server, waiting.ID, model.Terminated)
+	fixture.WantStatus(t, server, starting.ID, model.Terminating)
+}

@@ -87,6 +87,10 @@ func (c *Client) unreachable(err error) error {
 		return &model.Error{Code: model.Unavailable, Err: err, Message: "the server at " + at +
 			" did not answer in time: it is unreachable, or still working on the call"}
 	}
+	if broken(err) {
+		return &model.Error{Code: model.Unavailable, Err: err, Message: fmt.Sprintf(
+			"the connection to %s was closed before the server answered (%v); the call may have happened", at, bare(err))}
+	}
 	return &model.Error{
 		Code: model.Unavailable, Err: err,
 		Message: fmt.Sprintf("cannot reach the server at %s: %v; is it running?", at, bare(err)),

@@ -114,6 +114,12 @@ func (s *Snapshot) IsUnsent(ctx context.Context, file, name string, sentAt time.
 	return err == nil && c.isUnsent(ctx, file, name, info)
 }
 
+// Lacks reports whether it is certain that the volume has nothing under a name, which is relative to its source.
+func (s *Snapshot) Lacks(ctx context.Context, name string) bool {
+	live, err := s.remote.readLive(ctx, question{name: 0})
+	return err == nil && live[name].Content == ""
+}
+
 // comparison is one run of FindUnsent or IsUnsent.
 type comparison struct {
 	*Snapshot

@@ -224,6 +224,11 @@ func (w *watch) findUnsentInVolume(ctx context.Context, m model.VolumeMount, n n
 			continue // the user has chosen the live data over this file
 		}
 		name := path.Join(".", inBind, strings.TrimPrefix(file.mounted, n.target))
+		// Without a copy, the command either creates the file, as pg_dump -f does, or fails. But a command that reads a
+		// pattern or a directory would not miss the file.
+		if isNamedItself := file.mounted == n.target+n.below; isNamedItself && snapshot.Lacks(ctx, name) {
+			continue
+		}
 		if snapshot.IsUnsent(ctx, file.local, name, w.sentAt(b)) {
 			file.isWritable = !m.ReadOnly && b.Kind == model.BindVolume
 			return file

@@ -100,3 +100,18 @@ func TestExec_RefusesACommandLineThatNamesAnUnsentFile(t *testing.T) {
 	_, said := c.try("compose exec db psql -f /backups/dump.sql -f /init.sql")
 	mentions(t, said, "lacks the local change", false)
 }
+
+// A command cannot read a stale copy of a file that the service lacks, so it may name that file, as tonight's dump does.
+// A pattern or a directory would leave the file out silently.
+func TestExec_MayNameAFileThatTheServiceLacks(t *testing.T) {
+	c, _ := newClusterWithVolumes(t)
+	c.enter("shop", mountsDumps)
+	c.muster(exit.OK, "compose up -d")
+	c.sh("sleep 0.02; echo fetched >backups/tables/new.sql")
+
+	_, said := c.try("compose exec db pg_dump -f /backups/tables/new.sql")
+
+	mentions(t, said, "FILE_NOT_SENT", false)
+	c.muster(exit.Failure, "compose exec db pg_restore /backups/tables", "FILE_NOT_SENT:/backups/tables/new.sql")
+	c.muster(exit.Failure, "compose exec db sh -c cat</backups/tables/*.sql", "FILE_NOT_SENT:/backups/tables/new.sql")
+}

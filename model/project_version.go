@@ -21,6 +21,9 @@ type AppliedProject struct {
 	Nodes map[string]NodeUID `json:"nodes,omitempty"`
 	// Mounts has the mounts to which removed apps last wrote, by the names of the apps. It is not part of the API.
 	Mounts map[string][]VolumeMount `json:"mounts,omitempty"`
+	// Risks has the shared files and the bypasses that each app had when it was last removed, as keys of the judges. It
+	// is not part of the API.
+	Risks map[string][]string `json:"risks,omitempty"`
 	// InPlaceNode is the node on which its paths in place were last deployed, or "". It is not part of the API.
 	InPlaceNode NodeUID `json:"inPlaceNode,omitempty"`
 	// DeletesVolumes reports that the removal in progress includes Volumes.

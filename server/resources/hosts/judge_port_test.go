@@ -2,6 +2,7 @@ package hosts_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -61,4 +62,38 @@ func TestJudge_ACorrectedUpdateRepeatsThePortThatWasRolledBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A service returns after muster down with the port that has bypassed its login, but with no wider one.
+func TestJudge_AServiceReturnsWithItsBypass(t *testing.T) {
+	t.Parallel()
+	const risk = "PATH_OPENED:shop/web:80"
+	webAt := func(address string) model.ApplyProjectInput {
+		in := composeFile("web | shop.localhost, shop.localhost/admin login")
+		in.Apps[0].App.Runtime.Ports = []model.PortMapping{{Address: address, Port: 7000, Target: 80}}
+		return in
+	}
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		f.Mu.Unlock() // the node follows its routes while time advances
+		defer f.Mu.Lock()
+		up := func(in model.ApplyProjectInput, acknowledge ...string) error {
+			in.Acknowledge = acknowledge
+			defer f.Advance(time.Minute)
+			return fixture.ErrOf3(f.Versions.Apply(fixture.Ctx, in))
+		}
+		down := func() {
+			fixture.NoError(t, fixture.ErrOf3(f.Versions.Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"})))
+		}
+		wantRisks(t, up(webAt("0.0.0.0"), risk))
+
+		down()
+		down() // as a pipeline does after a lost answer
+		f.Advance(time.Minute)
+		wantRisks(t, up(webAt("0.0.0.0")))
+
+		wantRisks(t, up(webAt("127.0.0.1")))
+		down()
+		f.Advance(time.Minute)
+		wantRisks(t, up(webAt("0.0.0.0")), risk)
+	})
 }

@@ -207,12 +207,17 @@ func (p party) writersOfAll(m model.VolumeMount) (writers int, hasAccess bool) {
 // writingMount returns a mount through which a party writes to some files of another mount.
 func (p party) writingMount(m model.VolumeMount) (_ partyMount, found bool) {
 	for _, own := range p.mounts {
-		overlaps := covers(own.VolumeMount, m) || covers(m, own.VolumeMount)
-		if overlaps && own.writers > 0 && holdsData(own.VolumeMount) {
+		if own.writesTo(m) {
 			return own, true
 		}
 	}
 	return partyMount{}, false
+}
+
+// writesTo reports whether a mount writes to some files of another.
+func (m partyMount) writesTo(other model.VolumeMount) bool {
+	overlaps := covers(m.VolumeMount, other) || covers(other, m.VolumeMount)
+	return overlaps && m.writers > 0 && holdsData(m.VolumeMount)
 }
 
 // usersOfSource walks the users that may write to the files of a mount.

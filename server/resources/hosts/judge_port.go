@@ -31,7 +31,11 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 		replacesGuards := wasGuarded && !site.isGuarded(after, m.Target) // or it is a bypass
 		switch {
 		case wasNarrowed, replacesGuards:
-			found = append(found, base.Finding{Warning: site.warnOfWiderPort(m), Owner: id})
+			w := site.warnOfWiderPort(m)
+			if isRollback(before, after, id) { // it reads no file, and takes no port
+				w.Avoid, w.Acknowledge = "instead of rolling back, deploy a correction that leaves the ports as they are", ""
+			}
+			found = append(found, base.Finding{Warning: w, Owner: id})
 		case m.Address == "" && site.owner.app != nil:
 			public = append(public, m)
 		}
@@ -62,7 +66,7 @@ func replacedPorts(before, after View, id model.AppID) (site Site) {
 	if was == nil || now == nil {
 		return site
 	}
-	isDeployment := originalRelease(after, now, now.TargetRelease) > was.LatestRelease
+	isDeployment := !isRollback(before, after, id)
 	running := originalRelease(before, was, was.CurrentRelease)
 	for _, release := range appstate.Releases(before, id) {
 		isCorrected := isDeployment && release.Number > running
@@ -71,6 +75,12 @@ func replacedPorts(before, after View, id model.AppID) (site Site) {
 		}
 	}
 	return site
+}
+
+// isRollback reports whether the target of an app is a release that the app had before a mutation, or a copy of one.
+func isRollback(before, after View, id model.AppID) bool {
+	was, now := appstate.App(before, id), appstate.App(after, id)
+	return was != nil && now != nil && originalRelease(after, now, now.TargetRelease) <= was.LatestRelease
 }
 
 // originalRelease returns the number of the release from which restarts and rollbacks of the project have copied a

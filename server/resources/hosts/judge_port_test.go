@@ -97,3 +97,18 @@ func TestJudge_AServiceReturnsWithItsBypass(t *testing.T) {
 		wantRisks(t, up(webAt("0.0.0.0")), risk)
 	})
 }
+
+// A rollback reads no Compose file, so its refusal doesn't advise a change of the file's ports.
+func TestJudge_ARefusedRollbackAdvisesADeployment(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(dbWithPorts(model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 5432}))
+		s.Up(dbWithPorts())
+
+		_, _, err := s.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
+
+		wantRisks(t, err, "PATH_OPENED:shop/db:5432")
+		s.Has(model.RisksOf(err)[0].Avoid, "instead of rolling back, deploy")
+		fixture.Equal(t, "the declaration", "", model.RisksOf(err)[0].Acknowledge)
+	})
+}

@@ -88,8 +88,8 @@ func (c *Client) unreachable(err error) error {
 			" did not answer in time: it is unreachable, or still working on the call"}
 	}
 	if broken(err) {
-		return &model.Error{Code: model.Unavailable, Err: err, Message: fmt.Sprintf(
-			"the connection to %s was closed before the server answered (%v); the call may have happened", at, bare(err))}
+		return &model.Error{Code: model.Unavailable, Err: err, Message: fmt.Sprintf("the connection to %s was "+
+			"closed before the server answered (%v); the call may have happened", at, bare(err))}
 	}
 	return &model.Error{
 		Code: model.Unavailable, Err: err,

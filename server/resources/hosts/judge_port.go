@@ -33,7 +33,8 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 		case wasNarrowed, replacesGuards:
 			w := site.warnOfWiderPort(m)
 			if isRollback(before, after, id) { // it reads no file, and takes no port
-				w.Avoid, w.Acknowledge = "instead of rolling back, deploy a correction that leaves the ports as they are", ""
+				w.Avoid = "instead of rolling back, deploy a correction that leaves the ports as they are"
+				w.Acknowledge = ""
 			}
 			found = append(found, base.Finding{Warning: w, Owner: id})
 		case m.Address == "" && site.owner.app != nil:

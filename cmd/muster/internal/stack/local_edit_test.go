@@ -101,7 +101,7 @@ func TestExec_RefusesACommandLineThatNamesAnUnsentFile(t *testing.T) {
 	mentions(t, said, "lacks the local change", false)
 }
 
-// A command cannot read a stale copy of a file that the service lacks, so it may name that file, as tonight's dump does.
+// A command cannot read a stale copy of a file that the service lacks, so it may name that file, as a dump does.
 // A pattern or a directory would leave the file out silently.
 func TestExec_MayNameAFileThatTheServiceLacks(t *testing.T) {
 	c, _ := newClusterWithVolumes(t)

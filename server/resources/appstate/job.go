@@ -31,6 +31,8 @@ type Job struct {
 	NextCommandRelease int      `json:"nextCommandRelease,omitempty"`
 	// DefaultsVersion is App.DefaultsVersion for a job without an app; 0: the job is older than model.ConfinedDefaults.
 	DefaultsVersion int `json:"defaultsVersion,omitempty"`
+	// BindHome is App.BindHome for a job without an app.
+	BindHome *model.BindHome `json:"bindHome,omitempty"`
 }
 
 // Run is a stored run.

@@ -1,0 +1,3 @@
+-- +goose Up
+
+ALTER TABLE apps ADD COLUMN bind_home text;

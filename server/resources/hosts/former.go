@@ -46,6 +46,40 @@ func (r Routes) AddForgotten(v View, project string) {
 	}
 }
 
+// addFormerOfAnyProject adds the hosts that any project has had under the names in some keys, if the routes know nothing
+// of those names. An app that moves to another project, as when its directory is renamed, still has the same pages.
+func (r Routes) addFormerOfAnyProject(v View, keys []string, remembered Remembered) {
+	isUnknown := map[string]bool{}
+	for _, key := range keys {
+		if name, _, _ := strings.Cut(key, "/"); len(r.site(name)) == 0 {
+			isUnknown[name] = true
+		}
+	}
+	if len(isUnknown) == 0 {
+		return
+	}
+	for _, list := range formerHosts.Under(v, formerKey("")) {
+		for _, h := range list.Hosts {
+			if isUnknown[h.Name] {
+				r.put(h)
+			}
+		}
+	}
+	if remembered == nil {
+		return
+	}
+	for project := range base.Projects.From(v, "") {
+		apps := remembered(v, project)
+		for _, app := range slices.Sorted(maps.Keys(apps)) {
+			for _, h := range apps[app] {
+				if name, _, _ := strings.Cut(h.Host, "/"); isUnknown[name] {
+					r.AddFormer(v, app, h)
+				}
+			}
+		}
+	}
+}
+
 // RecordFormer stores the former hosts of a project that it does not serve in live, if one of them was restricted.
 // Without live, it forgets their passwords.
 func (r Routes) RecordFormer(v View, w *Writes, project string, live Routes) error {

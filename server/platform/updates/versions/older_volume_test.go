@@ -28,6 +28,20 @@ func TestApplyProject_AnOlderFileDoesNotReturnToItsVolumeUnasked(t *testing.T) {
 	})
 }
 
+// After muster down, the present file starts again unasked, but the file from before the renaming still needs consent.
+func TestApplyProject_AnOlderFileDoesNotReturnToItsVolumeAfterDown(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fileWithData("db", "shop.one"))
+		s.Up(fileWithData("postgres", "shop.two"), model.WarnVolumeLeftBehind)
+		s.Down(false, model.ProjectRemoved)
+		s.Up(fileWithData("postgres", "shop.two"))
+		s.Down(false, model.ProjectRemoved)
+
+		s.Refuses(fileWithData("db", "shop.one"), model.Conflict, "db starts with the older data in the volume shop.one")
+	})
+}
+
 // A renamed service may take a volume that the project has never used, such as a restored copy.
 func TestApplyProject_ARenamedServiceTakesARestoredVolume(t *testing.T) {
 	t.Parallel()

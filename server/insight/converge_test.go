@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/load"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -26,7 +25,6 @@ import (
 // what a new client gets. That holds for each filter and each kind of key, and for subscribers that read at once, lag
 // behind, or resume from a cursor.
 func TestWatch_ConvergesWhenResumedAtAnyStep(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	const seedsByDefault, seedsWithFullLoad = 2, 24
 	for seed := range load.Size[uint64](seedsByDefault, seedsWithFullLoad) {

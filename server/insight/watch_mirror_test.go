@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -16,7 +15,6 @@ import (
 // Through a failed update, a rollback, a crash and a removal of a project, that copy always has the same objects as a
 // new subscriber gets.
 func TestWatchHealth_AMirrorEqualsThePresentState(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, test := range []struct {
 		name             string

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/volume/upload"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 	"github.com/muster-cloud/muster/model"
@@ -202,7 +201,6 @@ func TestFill_ReportsAWriteAfterTheCheck(t *testing.T) {
 }
 
 func TestFill_ContinuesAfterAnInterruption(t *testing.T) {
-	tier.Require(t, tier.CI)
 	s := newSite(t, tree+"truncate -s 64M src/big; echo end >>src/big")
 	p := s.send()
 	s.deployed = p.Fill

@@ -14,7 +14,6 @@ import (
 	_ "github.com/mattn/go-sqlite3"
 
 	"github.com/muster-cloud/muster/internal/test/load"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 	"github.com/muster-cloud/muster/model"
 )
@@ -33,7 +32,6 @@ type history struct {
 // TestFill_NeverMixesDatabases checks that the live database is wholly the service's or wholly a local one, and that
 // each local change arrives or is named.
 func TestFill_NeverMixesDatabases(t *testing.T) {
-	tier.Require(t, tier.CI)
 	seeds := 12
 	if os.Getenv(load.Variable) == "full" {
 		seeds = 500

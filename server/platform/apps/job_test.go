@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -18,7 +17,6 @@ func stepClock(s *fixture.Shop, d time.Duration) {
 }
 
 func TestJob_RunsLikeItsApp(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	in := fixture.TidyJob("@daily")
 	in.Env, in.MemLimitMB = model.Map{"OWN": "private"}, 300
@@ -93,7 +91,6 @@ func TestJob_Overlap(t *testing.T) {
 }
 
 func TestJob_ClockSteps(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithJob(t, fixture.TidyJob("@daily"), func(t *testing.T, s *fixture.Shop) {
 		s.Acts["tidy"] = "exit 0"
@@ -117,7 +114,6 @@ func TestJob_ClockSteps(t *testing.T) {
 }
 
 func TestJob_DrainsAndLostNodes(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	in := fixture.TidyJob("")
 	in.Retries = 2
@@ -204,7 +200,6 @@ func TestJob_BadInput(t *testing.T) {
 }
 
 func TestJob_ANewServerWaitsForTheStartOfARun(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for want, starts := range map[string]bool{"SUCCEEDED": true, "FAILED": false} {
 		t.Run(want, func(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/applog"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -57,7 +56,6 @@ func readAppLog(f *fixture.Cluster, in model.AppLogsInput) (texts, notes []strin
 }
 
 func TestAppLogs_MergesNodesAndResumes(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(1)) // the other node has only the lines of a former replica

@@ -6,13 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func TestLoss_AReplicaMovesAfterAMinute(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(2))
@@ -29,7 +27,6 @@ func TestLoss_AReplicaMovesAfterAMinute(t *testing.T) {
 }
 
 func TestLoss_WithoutRoomTheReplicaWaitsForItsNode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{256, 256, 256}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(3))
@@ -45,7 +42,6 @@ func TestLoss_WithoutRoomTheReplicaWaitsForItsNode(t *testing.T) {
 }
 
 func TestLoss_TheTimeCountsFromTheEndOfTheBrake(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(3))
@@ -63,7 +59,6 @@ func TestLoss_TheTimeCountsFromTheEndOfTheBrake(t *testing.T) {
 }
 
 func TestLoss_OnePerNode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		in := fixture.WebApp(2)
@@ -82,7 +77,6 @@ func TestLoss_OnePerNode(t *testing.T) {
 }
 
 func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		in := fixture.WebApp(1)
@@ -102,7 +96,6 @@ func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
 }
 
 func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
 		in := fixture.WebApp(1)
@@ -123,7 +116,6 @@ func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
 }
 
 func TestDrain_PlanAndRemoval(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(2))
@@ -155,7 +147,6 @@ func TestDrain_PlanAndRemoval(t *testing.T) {
 }
 
 func TestDrain_ThePlanNeedsRoomForEachReplicaOnce(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, begin := range map[string]func(*fixture.Cluster){
 		"its replacement is starting on the other node": func(f *fixture.Cluster) {

@@ -7,13 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
 		fixture.Equal(t, "with the same value", []string{}, fixture.SetSecret(t, f.Registry, "pw", "swordfish1").Apps)
@@ -47,7 +45,6 @@ func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
 }
 
 func TestNamedSecrets_AFailedValueIsNotQuoted(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
 		old := f.First().InstanceID
@@ -75,7 +72,6 @@ func TestNamedSecrets_AFailedValueIsNotQuoted(t *testing.T) {
 }
 
 func TestNamedSecrets_StartNoStoppedApp(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.StopApp(fixture.Ctx, "web")
@@ -91,7 +87,6 @@ func TestNamedSecrets_StartNoStoppedApp(t *testing.T) {
 }
 
 func TestNamedSecrets_RefuseBadInput(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
 		for _, in := range []model.SetSecretInput{

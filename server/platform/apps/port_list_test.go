@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -153,7 +152,6 @@ func TestPortTarget_IsItsOwnNumberUnlessItWasOpenBefore(t *testing.T) {
 
 // TestPortList_AfterARestore finds a service of which one port has been given to another meanwhile.
 func TestPortList_AfterARestore(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	dir := t.TempDir()
 	w := fixture.Open(t, fixture.Setup{Dir: dir})

@@ -5,14 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // A node may delete a log early only if somebody has removed its app. The server knows nothing about an app that is
 // newer than its restored backup, so it does not call that app removed.
 func TestRemovedAppLogs_NamesOnlyThoseOfAppsThatWereRemoved(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(fixture.WebApp(1))

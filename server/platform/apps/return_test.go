@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -31,7 +30,6 @@ func publishedApp(replicas int) model.DeployAppInput {
 }
 
 func TestFailedStart_TriesAnotherNode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, steps := range map[string][]model.DeployAppInput{
 		"a deployment": {fixture.WebApp(2)},
@@ -73,7 +71,6 @@ func TestFailedStart_AnUpdateClosesNoFixedPort(t *testing.T) {
 }
 
 func TestRestartApp_SpreadsAFixedPort(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, surge := range []int{0, 1, 3} {
 		fixture.WithCluster(t, []int{2048}, func(t *testing.T, f *fixture.Cluster) {
@@ -92,7 +89,6 @@ func TestRestartApp_SpreadsAFixedPort(t *testing.T) {
 }
 
 func TestAssignments_WhatStartsOffline(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	data := []model.VolumeMount{{Name: "data", Path: "/data"}}
 	for name, settings := range map[string]model.AppSettings{

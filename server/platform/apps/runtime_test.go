@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -96,7 +95,6 @@ func eachRuntimeField(t *testing.T, test func(t *testing.T, name string, runtime
 }
 
 func TestRuntime_EachFieldRollsOut(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	f := fixture.NewCluster(t, 4096)
 	f.MustDeploy(fixture.WebApp(0))
@@ -119,7 +117,6 @@ func TestRuntime_EachFieldRollsOut(t *testing.T) {
 }
 
 func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	eachRuntimeField(t, func(t *testing.T, _ string, runtime model.Runtime) {
 		dir := t.TempDir()

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -20,7 +19,6 @@ func appWithSecret(n int) model.DeployAppInput {
 }
 
 func TestSecrets_AreStoredAsLongAsTheirRelease(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 		for n := range model.KeptReleases + 1 {

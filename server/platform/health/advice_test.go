@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/appstate"
@@ -14,7 +13,6 @@ import (
 // An app may keep failing after its database is back, because it has not reconnected. If the domain's requests still
 // fail then, why says so and advises a restart. An update replaces the replicas, so that advice ends with it.
 func TestAdvice_ADomainThatOutlastsItsDatabaseNeedsARestart(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -52,7 +50,6 @@ func TestAdvice_ADomainThatOutlastsItsDatabaseNeedsARestart(t *testing.T) {
 // If an app still fails after an app on which it depends has been restarted and works again, why says so. The
 // dependency may be indirect, as here through a migration.
 func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withOneNode(t, func(t *testing.T, cluster *testCluster) {
 		cluster.simulateCommand("migrate", exitsSuccessfully)
@@ -93,7 +90,6 @@ func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 // A migration can lock the tables that an app reads. So if pages hang while a migration runs, why names the migration
 // as the likely cause, instead of advising a restart. It does not blame the migration for server errors.
 func TestAdvice_PagesThatHangBlameARunningMigration(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -126,7 +122,6 @@ func TestAdvice_PagesThatHangBlameARunningMigration(t *testing.T) {
 // If a job has failed and an external service in its environment is down, why names that service. While the service
 // works, why does not mention it.
 func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		ledger := addExternalService(t, cluster, "ledger")

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -20,7 +19,6 @@ import (
 // same severity. The test writes each status straight to the state, and lets no time pass in which a controller could
 // correct it.
 func TestSeverity_AllViewsAgreeOnEachStatusOfAnAppOrProject(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.deployAndWait(t, shopProject(appSpec{Name: "web"}))
@@ -212,7 +210,6 @@ func TestSeverity_FiltersLists(t *testing.T) {
 // An app with a volume stops its old replica before it starts the new one. If that one is not ready for minutes, the
 // app is CRITICAL and its project WARNING in all views, although the update's deadline has not passed.
 func TestSeverity_AnUpdateWithoutAReadyReplicaBecomesCritical(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.deployAndWait(t, shopProject(appSpec{Name: "web", Command: "serve-v1", Volume: "data"}))

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -16,7 +15,6 @@ import (
 // After a jump of its clock, the server briefly postpones the expiry of silent nodes. That is listed as a problem, but
 // is too short for an alert, also if the clock jumps again and again.
 func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.RunFor(time.Minute) // the server finishes its start
@@ -34,7 +32,6 @@ func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
 // The alert about a failed release stays open until the next update. If the previous release of that app crashes in the
 // meantime, each outage still gets its own alert, daily reminder and all-clear.
 func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		causeProblem(t, cluster, "RELEASE_FAILED") // of the app web, whose previous release runs the command serve
@@ -62,7 +59,6 @@ func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
 // A version of a project is broken if its front page gets a server error. If the next version is broken too, the
 // operator gets a new alert, although the first one is still open.
 func TestAlerts_ANewerBrokenVersionIsSentAgain(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		// The server requests the front page of each new version, and gets the status given to proxiedShopAnswering.

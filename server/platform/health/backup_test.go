@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/volumes"
@@ -16,7 +15,6 @@ import (
 // If the backup destination fails, that is one problem for all volumes. It is a warning at first, and becomes critical
 // once the newest of the daily backups is two days old. A damaged backup still gets its own alert beside it.
 func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		names := []string{"data", "files"}
@@ -67,7 +65,6 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 // If the server or a volume has never had a backup, failing backups become critical a day after the first failure, also
 // across a restart. Subscribers then get the conditions again, with their new severity.
 func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.RunFor(time.Second)                   // two starts of a server must not have the same time

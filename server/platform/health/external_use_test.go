@@ -9,7 +9,6 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -25,7 +24,6 @@ func updateWithoutAlerts(t *testing.T, cluster *testCluster, app appSpec) {
 // If a domain's pages fail while an external service of its app is down, that service is the cause. Only the service
 // gets an alert, and every explanation of the outage begins with it.
 func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -58,7 +56,6 @@ func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
 // If an app is unhealthy while its external service is down, only the service gets an alert, and why advises neither a
 // rollback nor a restore. If the app still fails after the service's return, it gets its own alert and advice.
 func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -94,7 +91,6 @@ func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
 // If the server's checks of an external service time out, apps may still reach that service. So it is only a possible
 // cause: a failing app gets its own alert, and why still offers a rollback.
 func TestExternalUse_ASilentServiceIsOnlyAPossibleCause(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -147,7 +143,6 @@ func warningsOfService(caller context.Context, cluster *testCluster, service *ex
 // The values of a project's stored variables are confidential. If such a value names an external service, only an
 // administrator's why names that service as the cause of an outage. The project's key and the change log get its id.
 func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -54,7 +53,6 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 // An outage of a domain changes the severity of its app, although the app's record stays the same. A subscriber of apps
 // gets an event when the outage begins, and when it ends.
 func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -14,7 +13,6 @@ import (
 // For an app that fails soon after an update, why advises a rollback. A day later, the update is no likely cause. Then
 // why advises reading the log first, and offers a restore of the volume with a warning of what that would lose.
 func TestAdvice_OffersARollbackOnlyAfterARecentUpdate(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -56,7 +54,6 @@ func TestAdvice_OffersARollbackOnlyAfterARecentUpdate(t *testing.T) {
 // If an app fails on restored data, its newest backup has that same data. So why advises an older backup, or the return
 // to the data that the restore has set aside.
 func TestAdvice_AnAppThatFailsAfterARestore(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Command: "serve", Domain: "shop.localhost", BackedUpVolume: "data"})

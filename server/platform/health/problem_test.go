@@ -14,7 +14,6 @@ import (
 	"github.com/mattn/go-sqlite3"
 
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/health/explain"
@@ -28,7 +27,6 @@ import (
 // a restart of the server, and leaves every view after the repair. A subscriber gets its beginning and its end, once
 // each.
 func TestProblems_EachCode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	reasonsForExemption := map[string]string{
 		"STARTUP_GRACE":  "it is no problem",

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/appstate"
@@ -22,7 +21,6 @@ import (
 // While the ingress sees an app on a silent node answer visitors, every request that would give the app's volume a
 // second copy is refused and changes nothing. With evenIfServing, the same request succeeds.
 func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
@@ -108,7 +106,6 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 // of life. If the app has no visitors, the server asks another node to connect to its replica, and a connection is such
 // a sign. A restore under another name needs no confirmation, because it leaves the app alone.
 func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
@@ -130,7 +127,6 @@ func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 // asks another node to connect to it, and takes a connection as a sign of life. The node may still serve its app, so a
 // recovery on another node is refused.
 func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
@@ -151,7 +147,6 @@ func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
 // The recovery of an app on a silent node is refused while the app answers visitors, with the advice to switch the
 // machine off. Ten seconds after the last answer, and with no node able to connect, the recovery needs no confirmation.
 func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
@@ -62,7 +61,6 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 // The problem of an app lasts while any replica crashes. A replica that has run for long enough is well again before
 // that, without a change of its record, and subscribers must learn of it.
 func TestProblems_SubscribersSeeOneOfTwoReplicasSettle(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, restarts := range map[string]int{"after two restarts in a row": 1, "after a crash loop": 4} {
 		t.Run(name, func(t *testing.T) {
@@ -175,7 +173,6 @@ func TestWhy_AnAppWithAFullVolumeIsUnhealthy(t *testing.T) {
 
 // An app whose files do not reach its volume is unhealthy, although its process runs. why gives the agent's reason.
 func TestWhy_AnAppThatLacksAMountIsUnhealthy(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, code := range []string{model.MountHidden, model.DataNotKept} {
 		t.Run(code, func(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
@@ -16,7 +15,6 @@ import (
 // If visitors get server errors, that counts as downtime of the app, even if its front page works. It does not count
 // while only a few paths fail and most requests succeed.
 func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}

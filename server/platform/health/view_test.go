@@ -7,7 +7,6 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/appstate"
@@ -112,7 +111,6 @@ func TestProblems_TheOnlyIngressLacksPort80(t *testing.T) {
 // An app keeps running if only the agent of its node fails. So why judges an app on a silent node by what the ingress
 // sees, and advises a recovery only while no visitor gets an answer.
 func TestProblems_AnAppOutlivesItsAgent(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
@@ -144,7 +142,6 @@ func TestProblems_AnAppOutlivesItsAgent(t *testing.T) {
 
 // If a scan finds that all backups of a volume are gone, its project is DEGRADED until the next backup.
 func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		// The app runs on n1, and its volume has a first backup.

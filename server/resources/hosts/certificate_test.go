@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/hostcert"
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -54,7 +53,6 @@ func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
 
 // No hour has more than four failed orders for a domain, despite manual renewals, removals and server restarts.
 func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, refusal := range map[string]error{"refused": errors.New("refused"), "interrupted": fixture.ErrHangs} {
 		t.Run(name, func(t *testing.T) {

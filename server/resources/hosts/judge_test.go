@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/appstate"
@@ -175,7 +174,6 @@ func TestJudge_ARemovedDomainDoesNotReturnWithoutItsLogin(t *testing.T) {
 // A removed app that is deployed again with its domain inherits the login, but a whole specification without it is a
 // risk.
 func TestJudge_ARemovedAppGetsItsDomainBackWithItsLogin(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
 		fixture.NoError(t, fixture.ErrOf(f.TryHosts("web", withLogin("a.localhost"))))

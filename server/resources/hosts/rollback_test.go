@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/hosts"
@@ -13,7 +12,6 @@ import (
 // An update gives web a built-in login, and fails in the worker. The operator lifts the domain's restrictions by hand.
 // A rollback must restore those restrictions, because the old web has no login.
 func TestRollback_RestoresTheRestrictionsThatWereLiftedForTheNewCode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost login office", "worker"))
 		s.Apply(composeFile("web=new | shop.localhost", "worker=bad"), model.WarnPathOpened)
@@ -78,7 +76,6 @@ func TestRollback_RestoresOnlyThePortOfAForwardAuthentication(t *testing.T) {
 
 // The command open has no login, because it was deployed behind the proxy. The domain is pinned, as by up --host.
 func TestRollback_ReturnsAPinnedDomainToTheProxy(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		behindProxy := composeFile("web=open", "proxy | shop.localhost")
 		behindProxy.Apps[1].App.Hosts[0].Pinned = new(true)
@@ -97,7 +94,6 @@ func TestRollback_ReturnsAPinnedDomainToTheProxy(t *testing.T) {
 
 // The proxy is gone, and a failed update has left its pinned domain closed at web.
 func TestRollback_ReturnsAClosedPinnedDomainToTheProxy(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(pinned(composeFile("web=open", "proxy | shop.localhost")))
 		s.Must(s.RemoveApp(fixture.Ctx, "shop/proxy"))
@@ -169,7 +165,6 @@ func TestRollback_ReturnsToTheOldCodeTogetherWithItsLogin(t *testing.T) {
 
 // If a domain stays with the proxy because its new app fails, the update's new login applies there.
 func TestOldRelease_ANewLoginAppliesAtTheProxy(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=open", "proxy | shop.localhost"))
 
@@ -219,7 +214,6 @@ func TestRollback_RestoresNoLoginThatWasLiftedForTheOldCode(t *testing.T) {
 }
 
 func TestRollback_RestoresTheLoginOfAPinnedDomainThatWasLiftedForTheNewCode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(pinned(composeFile("web=old | shop.localhost login")))
 		s.Up(composeFile("web=new"))
@@ -288,7 +282,6 @@ func TestRollback_LeavesADomainThatTheOldCodeHasServed(t *testing.T) {
 
 // An app can't be rolled back to a release whose path with a login has since been removed.
 func TestRollback_OfOneAppNeedsTheProtectedPathThatWasRemovedSince(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost, shop.localhost/admin login"))
 		s.Up(composeFile("web=new | shop.localhost"), model.WarnPathOpened)
@@ -315,7 +308,6 @@ func TestRollback_WithholdsADomainAgainForCodeThatWasNeverServed(t *testing.T) {
 // A failed update has left a pinned domain closed. The next update does not name that domain, so it stays closed, and the
 // project must not be called RUNNING. Both fixes that muster advises end the outage.
 func TestOldRelease_AProjectWithAClosedDomainIsDegraded(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	withoutDomain := composeFile("web=open")
 	withoutDomain.Apps[0].App.RemoveHosts = []string{"shop.localhost"}

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -56,7 +55,6 @@ func wantNeverOpen(t *testing.T, s *fixture.Shop) {
 // Whatever happens after the failure, muster up without flags completes the update, and no stranger reaches the release
 // without a login.
 func TestSafeguard_TheNextUpdateContinuesIt(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	unlessRefused := func(s *fixture.Shop, err error) {
 		if err != nil {
@@ -141,7 +139,6 @@ func TestSafeguard_TheNextUpdateContinuesIt(t *testing.T) {
 
 // The file no longer has the new service. Only the previous release of web may then have the domain without consent.
 func TestSafeguard_WithoutItsServiceIsARiskForNewCode(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for _, c := range guardedUpdates() {
 		t.Run(c.name, func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -23,7 +22,6 @@ const (
 // If an earlier muster left a domain's change waiting, the domain moves when the proxy works and loses its login only
 // when the whole update has succeeded.
 func TestUpgrade_CompletesAnUpdateWhoseDomainWaits(t *testing.T) {
-	tier.Require(t, tier.CI)
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web | shop.localhost login", "api"))
 		s.Acts["proxy"], s.Acts["api2"] = "sick", "sick"

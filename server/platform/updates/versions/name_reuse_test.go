@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -23,7 +22,6 @@ func otherShopFile() model.ApplyProjectInput {
 }
 
 func TestRemovedProject_PassesNothingOnUnasked(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCopiedShop(t, func(t *testing.T, s *fixture.Shop) {
 		key := s.SystemKeyOf("shop")
@@ -47,7 +45,6 @@ func TestRemovedProject_PassesNothingOnUnasked(t *testing.T) {
 }
 
 func TestRemovedProject_HidesItsHistoryFromTheNextHolder(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	for name, keyIsFirst := range map[string]bool{"the key is first": true, "the apps are first": false} {
 		t.Run(name, func(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -34,7 +33,6 @@ func acceptRequests(f *fixture.Cluster, n *model.Node) (stop func()) {
 }
 
 func TestOneOff_LastsAsLongAsItsCommand(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
 		defer acceptRequests(f, f.Machines[0])()
@@ -134,7 +132,6 @@ func TestOneOff_StartsNoSecondServerOnAnonymousVolumes(t *testing.T) {
 }
 
 func TestOneOff_GetsItsOwnAnonymousVolumeBelowAMount(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
 		in := fixture.ShopFile("web=serve @app")

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/platform/updates/versions"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -38,7 +37,6 @@ func TestLabelNode_OnlyTheWholeClusterTurnsAnIngressOn(t *testing.T) {
 }
 
 func TestBackUpProject_HidesTheValuesOfAllApps(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		worker := fixture.DataApp("worker", "media", "queue")
@@ -59,7 +57,6 @@ func TestBackUpProject_HidesTheValuesOfAllApps(t *testing.T) {
 }
 
 func TestApplyFile_EncryptsTheVariablesOfSecrets(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		for _, password := range []string{"hush-first", "hush-second"} {
@@ -102,7 +99,6 @@ func TestApplyFile_EarlierVersionsAreEncryptedAtTheStart(t *testing.T) {
 }
 
 func TestBackup_HidesASecretThatContainsAVariable(t *testing.T) {
-	tier.Require(t, tier.CI)
 	t.Parallel()
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		db := fixture.DataApp("db", "rows")

@@ -1,0 +1,12 @@
+package daemon_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
+)
+
+func TestMain(m *testing.M) {
+	tier.Default(tier.CI)
+	m.Run()
+}

@@ -92,7 +92,7 @@ func (r *Area) appliedRevisions(
 ) func(revision int64) bool {
 	lineage := v.Meta().Lineage
 	fork := lineage.Fork(state.ParseLabel(report.Epoch), v.Head().Revision)
-	if report.AppliedRevision == 0 && len(lineage.Former) > 0 && r.heartbeats.Beats.OwesReport(node.UID) {
+	if report.Epoch == "" && len(lineage.Former) > 0 && r.heartbeats.Beats.OwesReport(node.UID) {
 		// An agent that has just started reports no revision. Instances from before the backup that it no longer has
 		// ended after the backup. They must not be launched again.
 		last := lineage.Former[len(lineage.Former)-1]

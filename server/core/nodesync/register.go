@@ -89,7 +89,11 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 			out.Node = before
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
-		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), agentRestarted(before, &in))
+		hasRestarted := agentRestarted(before, &in)
+		if hasRestarted && in.AppliedRevision == 0 {
+			report.Epoch = "" // a previous process has stored it for checkHistory; this one has applied nothing
+		}
+		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), hasRestarted)
 		if hasRebooted(before, &in) {
 			discardReportsOn(w, after.UID)
 			r.endEphemeralAfterReboot(w, after.UID, in.Instances)

@@ -51,7 +51,8 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", show, exit.OK, "logins=ann|cannot translate geo@file"},
 			{"", "deploy other --image stand-in --host SITE", exit.Conflict, "deploy PROJECT/web --remove-host SITE"},
 			{"", "deploy PROJECT/web --remove-host SITE", exit.OK, ""},
-			{"", "deploy other --image stand-in --host SITE", exit.OK, ""},
+			{"", "deploy other --image stand-in --host SITE", exit.Conflict, "SITE loses its login"},
+			{"", "deploy other --image stand-in --host SITE,public", exit.OK, ""},
 			{"", "up", exit.OK, "SITE is not served"},
 		},
 		"up-without-the-new-service-of-a-domain": {

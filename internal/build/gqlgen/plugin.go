@@ -1,6 +1,8 @@
 package main
 
 import (
+	"go/types"
+
 	"github.com/99designs/gqlgen/codegen"
 	"github.com/99designs/gqlgen/plugin"
 )
@@ -21,6 +23,14 @@ func (musterPlugin) GenerateCode(data *codegen.Data) error {
 	for _, object := range data.Objects {
 		if !object.Root {
 			object.DisableConcurrency = true
+		}
+	}
+
+	// Fields with the type OwnerID and with its alias AppID share one marshaller. gqlgen gives that the spelling of
+	// whichever field comes first in a map, so the output would differ between runs.
+	for _, reference := range data.ReferencedTypes {
+		if alias, isAlias := reference.GO.(*types.Alias); isAlias && alias.Obj().Name() == "AppID" {
+			reference.GO = types.Unalias(alias)
 		}
 	}
 

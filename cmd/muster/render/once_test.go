@@ -219,7 +219,7 @@ func TestOnce_Commands(t *testing.T) {
 		{"check of the place", "grep -c ^ $MUSTER_RENDER_FILE; echo no good >&2; exit 3", "", render.CheckFailed, []string{"exit status 3", "no good", "3\n"}},
 		{"check of the new text", "grep -c ^ {}; exit 3", "", render.CheckFailed, []string{"exit status 3", "3"}},
 		{"check that hangs", "echo begun; sleep 600 & sleep 600", "", render.CheckFailed, []string{"longer than 1s", "killed", "begun"}},
-		{"no such check", "no-such-command-anywhere", "", render.CheckFailed, []string{"not found"}},
+		{"no such check", "/no-such-directory/command", "", render.CheckFailed, []string{"not found"}},
 		{"reload", "true", "echo cannot; exit 1", render.ReloadFailed, []string{"exit status 1", "cannot"}},
 		{"reload that hangs", "true", "sleep 600", render.ReloadFailed, []string{"longer than 1s"}},
 	} {

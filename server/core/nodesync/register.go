@@ -89,11 +89,7 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 			out.Node = before
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
-		hasRestarted := agentRestarted(before, &in)
-		if hasRestarted && in.AppliedRevision == 0 {
-			report.Epoch = "" // a previous process has stored it for checkHistory; this one has applied nothing
-		}
-		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), hasRestarted)
+		out.Remove = r.applyRegistration(v, w, after, report, agentRestarted(before, &in))
 		if hasRebooted(before, &in) {
 			discardReportsOn(w, after.UID)
 			r.endEphemeralAfterReboot(w, after.UID, in.Instances)
@@ -108,6 +104,16 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 	r.heartbeats.Beats.MarkReported(out.Node.UID)
 	r.volumes.RecordSizes(out.Node.UID, in.VolumeDirectories)
 	return out, nil
+}
+
+// applyRegistration applies the report in a registration, and returns the machines that the agent must remove.
+func (r *Area) applyRegistration(
+	v View, w *Writes, node *model.Node, report model.ReportInstancesInput, hasRestarted bool,
+) []string {
+	if hasRestarted && report.AppliedRevision == 0 {
+		report.Epoch = "" // a previous process has stored it for checkHistory; this one has applied nothing
+	}
+	return r.applyReport(v, w, node, wholeNode(v, node, &report), hasRestarted)
 }
 
 // requestReport raises the desired revision of a node whose agent registers with the present one. An agent may take

@@ -69,7 +69,8 @@ func (c *Checkout) RunBlocks(page string) {
 
 var nameInEvent = regexp.MustCompile(`"name":"[^"]*"`)
 
-// expectEvent requires that the next event about the same object is the one that a page shows. "…" stands for any text.
+// expectEvent compares an event on a page with the next real event about the same object. On the page, "…" matches any
+// text.
 func (c *Checkout) expectEvent(shown string) {
 	got := c.events.Await(nameInEvent.FindString(shown)).Data
 	for part := range strings.SplitSeq(shown, "…") {

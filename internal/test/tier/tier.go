@@ -16,7 +16,7 @@ type Tier int
 
 // The tiers, from the smallest.
 const (
-	Quick Tier = iota // the tests of the core, and the short ones of the platform
+	Quick Tier = iota // the tests of the core, and those of the platform that are cheap to build and run
 	CI                // long tests, and those that need other programs or root
 	All               // further scenarios and measurements, which together take hours
 )

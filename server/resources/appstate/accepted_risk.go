@@ -8,8 +8,8 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// HadRisk reports whether the Compose service with a path ran with a risk when it was last removed. The key is that of
-// the judge which finds the risk.
+// HadRisk reports whether a Compose service, such as shop/web, was running with a risk at its last removal. key
+// identifies the risk, and comes from volumes.SharingKeys or hosts.BypassKeys.
 //
 // Many pipelines run muster down before muster up. If the service returns as it was, nothing gets worse, and a refusal
 // would leave the site down.

@@ -37,8 +37,9 @@ func (p party) sharingKeys(m partyMount, other party) (keys []string) {
 	return keys
 }
 
-// returnsBeside reports whether a removed Compose service returns to files that it has shared with each of some writers
-// before. If both were removed, only the one that left first has seen the other, so the record of either counts.
+// returnsBeside reports whether a Compose service returns after its removal, and has shared these files with all of
+// the writers before. If two writers were removed in turn, only the first removal has recorded the pair, so it checks
+// the records of both.
 func (c partyChange) returnsBeside(m partyMount, writers ...party) bool {
 	if c.was.name != "" || !c.now.isInFile() {
 		return false

@@ -119,6 +119,30 @@ func TestAgentOperations_AreAcceptedByTheLastRelease(t *testing.T) {
 	}
 }
 
+// The servers are upgraded first. An upgrade step in the changelog can excuse a break of a command, but not of an agent,
+// whose node would be lost.
+func TestAgentOperations_OfTheLastReleaseAreAccepted(t *testing.T) {
+	text := read(t, lastRelease+"operations.graphql")
+	released, err := gqlparser.LoadQueryWithRules(releasedSchema(t), text, rules.NewDefaultRules())
+	if err != nil {
+		t.Fatal(err)
+	}
+	present := apischema.Load()
+	checked := 0
+	for _, o := range released.Operations {
+		if !isOfAgent(o) {
+			continue
+		}
+		checked++
+		if _, refusal := gqlparser.LoadQueryWithRules(present, alone(released, o), rules.NewDefaultRules()); refusal != nil {
+			t.Errorf("the server refuses %s of the last release: %v", o.Name, refusal)
+		}
+	}
+	if checked < 10 {
+		t.Errorf("found only %d operations of agents", checked)
+	}
+}
+
 // A server refuses a whole request for one unknown input field, and the client never leaves an input out. So an agent
 // may send a new field only when the server asks for it, or one release after servers have learnt it.
 func TestAgentInputs_AreKnownToTheLastRelease(t *testing.T) {

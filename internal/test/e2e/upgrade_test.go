@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -52,7 +51,7 @@ type upgrade struct {
 // TestUpgrade upgrades a cluster of the last release in place, in the order of the manual: the server first.
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease) }
 
-// A cluster with one server may skip releases.
+// Stored data and running containers outlive an upgrade that skips releases.
 func TestUpgrade_FromTenthRelease(t *testing.T) {
 	tier.Require(t, tier.All, tier.Root)
 	upgradeWithProject(t, tenthRelease)
@@ -99,7 +98,11 @@ func upgradeWithProject(t *testing.T, release string) {
 	checkConnections := u.keepConnections()
 	checkDisk := u.keepStoppedInstance()
 	project := u.keepProject()
-	u.runUnderLoad(u.upgradeServer, project.checkUnchanged, u.upgradeAgents)
+	if release == lastRelease {
+		u.runUnderLoad(u.upgradeServer, project.checkUnchanged, u.upgradeAgents)
+	} else {
+		u.runUnderLoad(u.upgradeAtOnce, project.checkUnchanged)
+	}
 	checkConnections()
 	checkDisk()
 	project.checkUpdates()
@@ -111,7 +114,7 @@ func TestUpgrade_FromSecondRelease(t *testing.T) {
 	u := newUpgrade(t, secondRelease)
 	checkApps := u.keepApps()
 	checkConnections := u.keepConnections()
-	u.runUnderLoad(u.upgradeServer, u.upgradeAgents)
+	u.runUnderLoad(u.upgradeAtOnce)
 	checkConnections()
 	checkApps()
 }
@@ -121,7 +124,7 @@ func TestUpgrade_FromFirstRelease(t *testing.T) {
 	tier.Require(t, tier.All, tier.Root)
 	u := newUpgrade(t, firstRelease)
 	u.pinBridges()
-	u.runUnderLoad(u.upgradeServer, u.upgradeAgents, func() { u.addServers("muster") }, u.loseFirstServer)
+	u.runUnderLoad(u.upgradeAtOnce, func() { u.addServers("muster") }, u.loseFirstServer)
 }
 
 // TestUpgrade_ThreeServers upgrades three servers of the last release as the manual says: one machine at a time, and
@@ -239,10 +242,34 @@ func (u *upgrade) endServer() {
 func (u *upgrade) upgradeServer() {
 	u.t.Helper()
 	u.phase.Store("while the server was upgraded")
+	u.replaceServer()
+	u.settled("after the server was upgraded")
+}
+
+func (u *upgrade) replaceServer() {
+	u.t.Helper()
 	u.endServer()
 	u.serve("muster")
 	until(u.t, "the upgraded server answers", func() bool { _, err := u.api.ServerInfo(u.t.Context()); return err == nil })
-	u.settled("after the server was upgraded")
+}
+
+// upgradeAtOnce upgrades the server and the agents together, as the package does on a single machine. It gives the old
+// agents no work in between, because a server need not accept an agent that is older than the last release.
+func (u *upgrade) upgradeAtOnce() {
+	u.t.Helper()
+	var incarnations []int64
+	for _, l := range u.light {
+		incarnations = append(incarnations, u.await(l, 1).Incarnation)
+	}
+	u.phase.Store("while the server and the agents were upgraded")
+	u.replaceServer()
+	for _, l := range u.light {
+		l.upgrade(u.t)
+	}
+	for n, l := range u.light {
+		u.await(l, incarnations[n]+1)
+	}
+	u.settled("after the server and the agents were upgraded")
 }
 
 func (u *upgrade) upgradeAgents() {
@@ -282,16 +309,7 @@ func (u *upgrade) settled(phase string) {
 	for _, l := range u.light {
 		input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new(l.id()), Command: []string{"true"}}
 		launched, err := u.api.LaunchInstance(u.t.Context(), input)
-		if model.CodeOf(err) == model.NoCapacity && lacksUserNamespaces(u.release) { // as the changelog advises
-			input.UserNamespace = new(false)
-			launched, err = u.api.LaunchInstance(u.t.Context(), input)
-		}
 		u.succeeds(launched, err)
 		u.settle(launched, model.Stopped)
 	}
-}
-
-// lacksUserNamespaces reports whether the agent of a release can't keep SYS_ADMIN from a system image.
-func lacksUserNamespaces(release string) bool {
-	return slices.Contains([]string{secondRelease, thirdRelease, fourthRelease, fifthRelease}, release)
 }

@@ -35,1974 +35,1584 @@ type JoinTokenResolver interface {
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AccessKey_id = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_ID}
+
 func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_id(ctx, field)
-		},
+		&fieldInfo_AccessKey_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
-}
+
+var fieldInfo_AccessKey_name = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_String}
 
 func (ec *executionContext) _AccessKey_name(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_name(ctx, field)
-		},
+		&fieldInfo_AccessKey_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
-}
+
+var fieldInfo_AccessKey_role = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Role}
 
 func (ec *executionContext) _AccessKey_role(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_role(ctx, field)
-		},
+		&fieldInfo_AccessKey_role,
 		func(ctx context.Context) (any, error) {
 			return obj.Role, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Role) graphql.Marshaler {
-			return ec.marshalNRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRole(ctx, selections, v)
-		},
+
+		ec.marshalNRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRole,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Role")
-}
+
+var fieldInfo_AccessKey_scope = graphql.FieldInfo[*executionContext]{Object: "AccessKey", ChildObject: "KeyScope"}
 
 func (ec *executionContext) _AccessKey_scope(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_scope(ctx, field)
-		},
+		&fieldInfo_AccessKey_scope,
 		func(ctx context.Context) (any, error) {
 			return obj.Scope, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyScope) graphql.Marshaler {
-			return ec.marshalNKeyScope2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyScope(ctx, selections, v)
-		},
+
+		ec.marshalNKeyScope2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyScope,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_scope(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AccessKey",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_KeyScope(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AccessKey_nodeUid = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_ID}
 
 func (ec *executionContext) _AccessKey_nodeUid(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_nodeUid(ctx, field)
-		},
+		&fieldInfo_AccessKey_nodeUid,
 		func(ctx context.Context) (any, error) {
 			return obj.NodeUID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeUID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeUID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeUID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
-}
+
+var fieldInfo_AccessKey_parent = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_ID}
 
 func (ec *executionContext) _AccessKey_parent(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_parent(ctx, field)
-		},
+		&fieldInfo_AccessKey_parent,
 		func(ctx context.Context) (any, error) {
 			return obj.Parent, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_parent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
-}
+
+var fieldInfo_AccessKey_status = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_KeyStatus, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _AccessKey_status(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_status(ctx, field)
-		},
+		&fieldInfo_AccessKey_status,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.AccessKey().Status(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyStatus) graphql.Marshaler {
-			return ec.marshalNKeyStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyStatus(ctx, selections, v)
-		},
+
+		ec.marshalNKeyStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "KeyStatus")
-}
+
+var fieldInfo_AccessKey_createdAt = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Time}
 
 func (ec *executionContext) _AccessKey_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_createdAt(ctx, field)
-		},
+		&fieldInfo_AccessKey_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
-}
+
+var fieldInfo_AccessKey_createdBy = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_String}
 
 func (ec *executionContext) _AccessKey_createdBy(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_createdBy(ctx, field)
-		},
+		&fieldInfo_AccessKey_createdBy,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedBy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
-}
+
+var fieldInfo_AccessKey_expiresAt = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Time}
 
 func (ec *executionContext) _AccessKey_expiresAt(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_expiresAt(ctx, field)
-		},
+		&fieldInfo_AccessKey_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
-}
+
+var fieldInfo_AccessKey_revokedAt = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Time}
 
 func (ec *executionContext) _AccessKey_revokedAt(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_revokedAt(ctx, field)
-		},
+		&fieldInfo_AccessKey_revokedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.RevokedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_revokedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
-}
+
+var fieldInfo_AccessKey_lastUsedAt = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Time, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _AccessKey_lastUsedAt(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_lastUsedAt(ctx, field)
-		},
+		&fieldInfo_AccessKey_lastUsedAt,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.AccessKey().LastUsedAt(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_lastUsedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "Time")
-}
+
+var fieldInfo_AccessKey_formerUntil = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Time}
 
 func (ec *executionContext) _AccessKey_formerUntil(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_formerUntil(ctx, field)
-		},
+		&fieldInfo_AccessKey_formerUntil,
 		func(ctx context.Context) (any, error) {
 			return obj.FormerUntil, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_formerUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
-}
+
+var fieldInfo_AccessKey_revision = graphql.FieldInfo[*executionContext]{Object: "AccessKey", Child: childFields_Int64}
 
 func (ec *executionContext) _AccessKey_revision(ctx context.Context, field graphql.CollectedField, obj *model.AccessKey) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKey_revision(ctx, field)
-		},
+		&fieldInfo_AccessKey_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKey_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Int64")
-}
+
+var fieldInfo_AccessKeyConnection_edges = graphql.FieldInfo[*executionContext]{Object: "AccessKeyConnection", ChildObject: "AccessKeyEdge"}
 
 func (ec *executionContext) _AccessKeyConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyConnection_edges(ctx, field)
-		},
+		&fieldInfo_AccessKeyConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AccessKeyEdge) graphql.Marshaler {
-			return ec.marshalNAccessKeyEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAccessKeyEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AccessKeyConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKeyEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AccessKeyConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "AccessKeyConnection", ChildObject: "AccessKey", IsMethod: true}
 
 func (ec *executionContext) _AccessKeyConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyConnection_nodes(ctx, field)
-		},
+		&fieldInfo_AccessKeyConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AccessKey) graphql.Marshaler {
-			return ec.marshalNAccessKey2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAccessKey2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AccessKeyConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AccessKeyConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "AccessKeyConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _AccessKeyConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_AccessKeyConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AccessKeyConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AccessKeyConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "AccessKeyConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _AccessKeyConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_AccessKeyConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKeyConnection", field, true, false, "Int")
-}
+
+var fieldInfo_AccessKeyEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "AccessKeyEdge", Child: childFields_String}
 
 func (ec *executionContext) _AccessKeyEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyEdge_cursor(ctx, field)
-		},
+		&fieldInfo_AccessKeyEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AccessKeyEdge", field, false, false, "String")
-}
+
+var fieldInfo_AccessKeyEdge_node = graphql.FieldInfo[*executionContext]{Object: "AccessKeyEdge", ChildObject: "AccessKey"}
 
 func (ec *executionContext) _AccessKeyEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.AccessKeyEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AccessKeyEdge_node(ctx, field)
-		},
+		&fieldInfo_AccessKeyEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalNAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
+
+		ec.marshalNAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AccessKeyEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AuditConnection_edges = graphql.FieldInfo[*executionContext]{Object: "AuditConnection", ChildObject: "AuditEdge"}
 
 func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.AuditConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditConnection_edges(ctx, field)
-		},
+		&fieldInfo_AuditConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AuditEdge) graphql.Marshaler {
-			return ec.marshalNAuditEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAuditEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AuditConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AuditEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AuditConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "AuditConnection", ChildObject: "AuditEntry", IsMethod: true}
 
 func (ec *executionContext) _AuditConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.AuditConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditConnection_nodes(ctx, field)
-		},
+		&fieldInfo_AuditConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AuditEntry) graphql.Marshaler {
-			return ec.marshalNAuditEntry2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntryᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAuditEntry2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntryᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AuditConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AuditEntry(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AuditConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "AuditConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _AuditConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.AuditConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_AuditConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AuditConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AuditEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "AuditEdge", Child: childFields_String}
 
 func (ec *executionContext) _AuditEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.AuditEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEdge_cursor(ctx, field)
-		},
+		&fieldInfo_AuditEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEdge", field, false, false, "String")
-}
+
+var fieldInfo_AuditEdge_node = graphql.FieldInfo[*executionContext]{Object: "AuditEdge", ChildObject: "AuditEntry"}
 
 func (ec *executionContext) _AuditEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.AuditEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEdge_node(ctx, field)
-		},
+		&fieldInfo_AuditEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AuditEntry) graphql.Marshaler {
-			return ec.marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry(ctx, selections, v)
-		},
+
+		ec.marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AuditEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AuditEntry(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AuditEntry_at = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_Time}
 
 func (ec *executionContext) _AuditEntry_at(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_at(ctx, field)
-		},
+		&fieldInfo_AuditEntry_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Time")
-}
+
+var fieldInfo_AuditEntry_key = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_ID}
 
 func (ec *executionContext) _AuditEntry_key(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_key(ctx, field)
-		},
+		&fieldInfo_AuditEntry_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "ID")
-}
+
+var fieldInfo_AuditEntry_name = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_name(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_name(ctx, field)
-		},
+		&fieldInfo_AuditEntry_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_addr = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_addr(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_addr(ctx, field)
-		},
+		&fieldInfo_AuditEntry_addr,
 		func(ctx context.Context) (any, error) {
 			return obj.Addr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_action = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_action(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_action(ctx, field)
-		},
+		&fieldInfo_AuditEntry_action,
 		func(ctx context.Context) (any, error) {
 			return obj.Action, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_target = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_target(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_target(ctx, field)
-		},
+		&fieldInfo_AuditEntry_target,
 		func(ctx context.Context) (any, error) {
 			return obj.Target, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_outcome = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_outcome(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_outcome(ctx, field)
-		},
+		&fieldInfo_AuditEntry_outcome,
 		func(ctx context.Context) (any, error) {
 			return obj.Outcome, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_reason = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_String}
 
 func (ec *executionContext) _AuditEntry_reason(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_reason(ctx, field)
-		},
+		&fieldInfo_AuditEntry_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
-}
+
+var fieldInfo_AuditEntry_count = graphql.FieldInfo[*executionContext]{Object: "AuditEntry", Child: childFields_Int}
 
 func (ec *executionContext) _AuditEntry_count(ctx context.Context, field graphql.CollectedField, obj *model.AuditEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AuditEntry_count(ctx, field)
-		},
+		&fieldInfo_AuditEntry_count,
 		func(ctx context.Context) (any, error) {
 			return obj.Count, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
-}
+
+var fieldInfo_CertificateAuthority_pin = graphql.FieldInfo[*executionContext]{Object: "CertificateAuthority", Child: childFields_String}
 
 func (ec *executionContext) _CertificateAuthority_pin(ctx context.Context, field graphql.CollectedField, obj *model.CertificateAuthority) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CertificateAuthority_pin(ctx, field)
-		},
+		&fieldInfo_CertificateAuthority_pin,
 		func(ctx context.Context) (any, error) {
 			return obj.Pin, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CertificateAuthority_pin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
-}
+
+var fieldInfo_CertificateAuthority_notBefore = graphql.FieldInfo[*executionContext]{Object: "CertificateAuthority", Child: childFields_Time}
 
 func (ec *executionContext) _CertificateAuthority_notBefore(ctx context.Context, field graphql.CollectedField, obj *model.CertificateAuthority) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CertificateAuthority_notBefore(ctx, field)
-		},
+		&fieldInfo_CertificateAuthority_notBefore,
 		func(ctx context.Context) (any, error) {
 			return obj.NotBefore, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CertificateAuthority_notBefore(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
-}
+
+var fieldInfo_CertificateAuthority_notAfter = graphql.FieldInfo[*executionContext]{Object: "CertificateAuthority", Child: childFields_Time}
 
 func (ec *executionContext) _CertificateAuthority_notAfter(ctx context.Context, field graphql.CollectedField, obj *model.CertificateAuthority) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CertificateAuthority_notAfter(ctx, field)
-		},
+		&fieldInfo_CertificateAuthority_notAfter,
 		func(ctx context.Context) (any, error) {
 			return obj.NotAfter, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CertificateAuthority_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
-}
+
+var fieldInfo_CertificateAuthority_issues = graphql.FieldInfo[*executionContext]{Object: "CertificateAuthority", Child: childFields_Boolean}
 
 func (ec *executionContext) _CertificateAuthority_issues(ctx context.Context, field graphql.CollectedField, obj *model.CertificateAuthority) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CertificateAuthority_issues(ctx, field)
-		},
+		&fieldInfo_CertificateAuthority_issues,
 		func(ctx context.Context) (any, error) {
 			return obj.Issues, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CertificateAuthority_issues(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Boolean")
-}
+
+var fieldInfo_CertificateAuthority_certificate = graphql.FieldInfo[*executionContext]{Object: "CertificateAuthority", Child: childFields_String}
 
 func (ec *executionContext) _CertificateAuthority_certificate(ctx context.Context, field graphql.CollectedField, obj *model.CertificateAuthority) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CertificateAuthority_certificate(ctx, field)
-		},
+		&fieldInfo_CertificateAuthority_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CertificateAuthority_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
-}
+
+var fieldInfo_CreateAccessKeyPayload_accessKey = graphql.FieldInfo[*executionContext]{Object: "CreateAccessKeyPayload", ChildObject: "AccessKey"}
 
 func (ec *executionContext) _CreateAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *CreateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateAccessKeyPayload_accessKey(ctx, field)
-		},
+		&fieldInfo_CreateAccessKeyPayload_accessKey,
 		func(ctx context.Context) (any, error) {
 			return obj.AccessKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
+
+		ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CreateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CreateAccessKeyPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CreateAccessKeyPayload_text = graphql.FieldInfo[*executionContext]{Object: "CreateAccessKeyPayload", Child: childFields_String}
 
 func (ec *executionContext) _CreateAccessKeyPayload_text(ctx context.Context, field graphql.CollectedField, obj *CreateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateAccessKeyPayload_text(ctx, field)
-		},
+		&fieldInfo_CreateAccessKeyPayload_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOString2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CreateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "String")
-}
+
+var fieldInfo_CreateAccessKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CreateAccessKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CreateAccessKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateAccessKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_CreateAccessKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CreateJoinTokenPayload_joinToken = graphql.FieldInfo[*executionContext]{Object: "CreateJoinTokenPayload", ChildObject: "JoinToken"}
 
 func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Context, field graphql.CollectedField, obj *CreateJoinTokenPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateJoinTokenPayload_joinToken(ctx, field)
-		},
+		&fieldInfo_CreateJoinTokenPayload_joinToken,
 		func(ctx context.Context) (any, error) {
 			return obj.JoinToken, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JoinToken) graphql.Marshaler {
-			return ec.marshalOJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken(ctx, selections, v)
-		},
+
+		ec.marshalOJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CreateJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CreateJoinTokenPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JoinToken(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CreateJoinTokenPayload_text = graphql.FieldInfo[*executionContext]{Object: "CreateJoinTokenPayload", Child: childFields_String}
 
 func (ec *executionContext) _CreateJoinTokenPayload_text(ctx context.Context, field graphql.CollectedField, obj *CreateJoinTokenPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateJoinTokenPayload_text(ctx, field)
-		},
+		&fieldInfo_CreateJoinTokenPayload_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateJoinTokenPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "String")
-}
+
+var fieldInfo_CreateJoinTokenPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CreateJoinTokenPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CreateJoinTokenPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateJoinTokenPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateJoinTokenPayload_revision(ctx, field)
-		},
+		&fieldInfo_CreateJoinTokenPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CreateSignInPayload_path = graphql.FieldInfo[*executionContext]{Object: "CreateSignInPayload", Child: childFields_String}
 
 func (ec *executionContext) _CreateSignInPayload_path(ctx context.Context, field graphql.CollectedField, obj *CreateSignInPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateSignInPayload_path(ctx, field)
-		},
+		&fieldInfo_CreateSignInPayload_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateSignInPayload_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
-}
+
+var fieldInfo_CreateSignInPayload_expiresAt = graphql.FieldInfo[*executionContext]{Object: "CreateSignInPayload", Child: childFields_Time}
 
 func (ec *executionContext) _CreateSignInPayload_expiresAt(ctx context.Context, field graphql.CollectedField, obj *CreateSignInPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateSignInPayload_expiresAt(ctx, field)
-		},
+		&fieldInfo_CreateSignInPayload_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
-}
+
+var fieldInfo_CreateSignInPayload_consolePath = graphql.FieldInfo[*executionContext]{Object: "CreateSignInPayload", Child: childFields_String}
 
 func (ec *executionContext) _CreateSignInPayload_consolePath(ctx context.Context, field graphql.CollectedField, obj *CreateSignInPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateSignInPayload_consolePath(ctx, field)
-		},
+		&fieldInfo_CreateSignInPayload_consolePath,
 		func(ctx context.Context) (any, error) {
 			return obj.ConsolePath, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateSignInPayload_consolePath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
-}
+
+var fieldInfo_GrantAccessKeyPayload_accessKey = graphql.FieldInfo[*executionContext]{Object: "GrantAccessKeyPayload", ChildObject: "AccessKey"}
 
 func (ec *executionContext) _GrantAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *GrantAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_GrantAccessKeyPayload_accessKey(ctx, field)
-		},
+		&fieldInfo_GrantAccessKeyPayload_accessKey,
 		func(ctx context.Context) (any, error) {
 			return obj.AccessKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
+
+		ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_GrantAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "GrantAccessKeyPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_GrantAccessKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "GrantAccessKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _GrantAccessKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *GrantAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_GrantAccessKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_GrantAccessKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_GrantAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("GrantAccessKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_JoinToken_id = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_ID}
 
 func (ec *executionContext) _JoinToken_id(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_id(ctx, field)
-		},
+		&fieldInfo_JoinToken_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.TokenID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTokenID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTokenID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "ID")
-}
+
+var fieldInfo_JoinToken_role = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_NodeRole, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JoinToken_role(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_role(ctx, field)
-		},
+		&fieldInfo_JoinToken_role,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JoinToken().Role(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.NodeRole) graphql.Marshaler {
-			return ec.marshalONodeRole2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeRole(ctx, selections, v)
-		},
+
+		ec.marshalONodeRole2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeRole,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, true, true, "NodeRole")
-}
+
+var fieldInfo_JoinToken_labels = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_Map}
 
 func (ec *executionContext) _JoinToken_labels(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_labels(ctx, field)
-		},
+		&fieldInfo_JoinToken_labels,
 		func(ctx context.Context) (any, error) {
 			return obj.Labels, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
-}
+
+var fieldInfo_JoinToken_server = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_Boolean}
 
 func (ec *executionContext) _JoinToken_server(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_server(ctx, field)
-		},
+		&fieldInfo_JoinToken_server,
 		func(ctx context.Context) (any, error) {
 			return obj.Server, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Boolean")
-}
+
+var fieldInfo_JoinToken_uses = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_Int}
 
 func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_uses(ctx, field)
-		},
+		&fieldInfo_JoinToken_uses,
 		func(ctx context.Context) (any, error) {
 			return obj.Uses, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_uses(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Int")
-}
+
+var fieldInfo_JoinToken_used = graphql.FieldInfo[*executionContext]{Object: "JoinToken", ChildObject: "TokenUse"}
 
 func (ec *executionContext) _JoinToken_used(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_used(ctx, field)
-		},
+		&fieldInfo_JoinToken_used,
 		func(ctx context.Context) (any, error) {
 			return obj.Used, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.TokenUse) graphql.Marshaler {
-			return ec.marshalNTokenUse2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTokenUseᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTokenUse2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTokenUseᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_used(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JoinToken",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TokenUse(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JoinToken_createdAt = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_Time}
 
 func (ec *executionContext) _JoinToken_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_createdAt(ctx, field)
-		},
+		&fieldInfo_JoinToken_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
-}
+
+var fieldInfo_JoinToken_createdBy = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_String}
 
 func (ec *executionContext) _JoinToken_createdBy(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_createdBy(ctx, field)
-		},
+		&fieldInfo_JoinToken_createdBy,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedBy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
-}
+
+var fieldInfo_JoinToken_expiresAt = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_Time}
 
 func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_expiresAt(ctx, field)
-		},
+		&fieldInfo_JoinToken_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
-}
+
+var fieldInfo_JoinToken_grants = graphql.FieldInfo[*executionContext]{Object: "JoinToken", Child: childFields_String}
 
 func (ec *executionContext) _JoinToken_grants(ctx context.Context, field graphql.CollectedField, obj *model.JoinToken) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JoinToken_grants(ctx, field)
-		},
+		&fieldInfo_JoinToken_grants,
 		func(ctx context.Context) (any, error) {
 			return obj.Grants, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JoinToken_grants(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_nodes = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String}
 
 func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_nodes(ctx, field)
-		},
+		&fieldInfo_KeyScope_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_clusters = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String}
 
 func (ec *executionContext) _KeyScope_clusters(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_clusters(ctx, field)
-		},
+		&fieldInfo_KeyScope_clusters,
 		func(ctx context.Context) (any, error) {
 			return obj.Clusters, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_clusters(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_services = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String}
 
 func (ec *executionContext) _KeyScope_services(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_services(ctx, field)
-		},
+		&fieldInfo_KeyScope_services,
 		func(ctx context.Context) (any, error) {
 			return obj.Services, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_project = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String}
 
 func (ec *executionContext) _KeyScope_project(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_project(ctx, field)
-		},
+		&fieldInfo_KeyScope_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_grants = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String}
 
 func (ec *executionContext) _KeyScope_grants(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_grants(ctx, field)
-		},
+		&fieldInfo_KeyScope_grants,
 		func(ctx context.Context) (any, error) {
 			return obj.Grants, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_grants(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
-}
+
+var fieldInfo_KeyScope_warnings = graphql.FieldInfo[*executionContext]{Object: "KeyScope", Child: childFields_String, IsMethod: true}
 
 func (ec *executionContext) _KeyScope_warnings(ctx context.Context, field graphql.CollectedField, obj *model.KeyScope) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeyScope_warnings(ctx, field)
-		},
+		&fieldInfo_KeyScope_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeyScope_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeyScope", field, true, false, "String")
-}
+
+var fieldInfo_RevokeAccessKeyPayload_accessKey = graphql.FieldInfo[*executionContext]{Object: "RevokeAccessKeyPayload", ChildObject: "AccessKey"}
 
 func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *RevokeAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevokeAccessKeyPayload_accessKey(ctx, field)
-		},
+		&fieldInfo_RevokeAccessKeyPayload_accessKey,
 		func(ctx context.Context) (any, error) {
 			return obj.AccessKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
+
+		ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RevokeAccessKeyPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RevokeAccessKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RevokeAccessKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RevokeAccessKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RevokeAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevokeAccessKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_RevokeAccessKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RevokeAccessKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RevokeJoinTokenPayload_joinToken = graphql.FieldInfo[*executionContext]{Object: "RevokeJoinTokenPayload", ChildObject: "JoinToken"}
 
 func (ec *executionContext) _RevokeJoinTokenPayload_joinToken(ctx context.Context, field graphql.CollectedField, obj *RevokeJoinTokenPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevokeJoinTokenPayload_joinToken(ctx, field)
-		},
+		&fieldInfo_RevokeJoinTokenPayload_joinToken,
 		func(ctx context.Context) (any, error) {
 			return obj.JoinToken, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JoinToken) graphql.Marshaler {
-			return ec.marshalOJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken(ctx, selections, v)
-		},
+
+		ec.marshalOJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RevokeJoinTokenPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JoinToken(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RevokeJoinTokenPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RevokeJoinTokenPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RevokeJoinTokenPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevokeJoinTokenPayload_revision(ctx, field)
-		},
+		&fieldInfo_RevokeJoinTokenPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RotateAccessKeyPayload_accessKey = graphql.FieldInfo[*executionContext]{Object: "RotateAccessKeyPayload", ChildObject: "AccessKey"}
 
 func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *RotateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RotateAccessKeyPayload_accessKey(ctx, field)
-		},
+		&fieldInfo_RotateAccessKeyPayload_accessKey,
 		func(ctx context.Context) (any, error) {
 			return obj.AccessKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
+
+		ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RotateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RotateAccessKeyPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RotateAccessKeyPayload_text = graphql.FieldInfo[*executionContext]{Object: "RotateAccessKeyPayload", Child: childFields_String}
 
 func (ec *executionContext) _RotateAccessKeyPayload_text(ctx context.Context, field graphql.CollectedField, obj *RotateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RotateAccessKeyPayload_text(ctx, field)
-		},
+		&fieldInfo_RotateAccessKeyPayload_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RotateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "String")
-}
+
+var fieldInfo_RotateAccessKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RotateAccessKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RotateAccessKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RotateAccessKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RotateAccessKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_RotateAccessKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RotateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RotateCertificateAuthorityPayload_certificateAuthorities = graphql.FieldInfo[*executionContext]{Object: "RotateCertificateAuthorityPayload", ChildObject: "CertificateAuthority"}
 
 func (ec *executionContext) _RotateCertificateAuthorityPayload_certificateAuthorities(ctx context.Context, field graphql.CollectedField, obj *RotateCertificateAuthorityPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(ctx, field)
-		},
+		&fieldInfo_RotateCertificateAuthorityPayload_certificateAuthorities,
 		func(ctx context.Context) (any, error) {
 			return obj.CertificateAuthorities, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.CertificateAuthority) graphql.Marshaler {
-			return ec.marshalNCertificateAuthority2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthorityᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNCertificateAuthority2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthorityᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RotateCertificateAuthorityPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CertificateAuthority(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RotateCertificateAuthorityPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RotateCertificateAuthorityPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RotateCertificateAuthorityPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RotateCertificateAuthorityPayload_revision(ctx, field)
-		},
+		&fieldInfo_RotateCertificateAuthorityPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_TokenUse_nodeId = graphql.FieldInfo[*executionContext]{Object: "TokenUse", Child: childFields_ID}
 
 func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.CollectedField, obj *model.TokenUse) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TokenUse_nodeId(ctx, field)
-		},
+		&fieldInfo_TokenUse_nodeId,
 		func(ctx context.Context) (any, error) {
 			return obj.NodeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TokenUse_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
-}
+
+var fieldInfo_TokenUse_key = graphql.FieldInfo[*executionContext]{Object: "TokenUse", Child: childFields_ID}
 
 func (ec *executionContext) _TokenUse_key(ctx context.Context, field graphql.CollectedField, obj *model.TokenUse) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TokenUse_key(ctx, field)
-		},
+		&fieldInfo_TokenUse_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TokenUse_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
-}
+
+var fieldInfo_TokenUse_at = graphql.FieldInfo[*executionContext]{Object: "TokenUse", Child: childFields_Time}
 
 func (ec *executionContext) _TokenUse_at(ctx context.Context, field graphql.CollectedField, obj *model.TokenUse) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TokenUse_at(ctx, field)
-		},
+		&fieldInfo_TokenUse_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TokenUse_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "Time")
-}
+
+var fieldInfo_TokenUse_addr = graphql.FieldInfo[*executionContext]{Object: "TokenUse", Child: childFields_String}
 
 func (ec *executionContext) _TokenUse_addr(ctx context.Context, field graphql.CollectedField, obj *model.TokenUse) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TokenUse_addr(ctx, field)
-		},
+		&fieldInfo_TokenUse_addr,
 		func(ctx context.Context) (any, error) {
 			return obj.Addr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_TokenUse_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "String")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -2607,6 +2217,7 @@ func (ec *executionContext) _AccessKey(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2655,6 +2266,7 @@ func (ec *executionContext) _AccessKeyConnection(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2693,6 +2305,7 @@ func (ec *executionContext) _AccessKeyEdge(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2736,6 +2349,7 @@ func (ec *executionContext) _AuditConnection(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2774,6 +2388,7 @@ func (ec *executionContext) _AuditEdge(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2847,6 +2462,7 @@ func (ec *executionContext) _AuditEntry(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2900,6 +2516,7 @@ func (ec *executionContext) _CertificateAuthority(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2943,6 +2560,7 @@ func (ec *executionContext) _CreateAccessKeyPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2986,6 +2604,7 @@ func (ec *executionContext) _CreateJoinTokenPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3029,6 +2648,7 @@ func (ec *executionContext) _CreateSignInPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3067,6 +2687,7 @@ func (ec *executionContext) _GrantAccessKeyPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3145,6 +2766,7 @@ func (ec *executionContext) _JoinToken(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3203,6 +2825,7 @@ func (ec *executionContext) _KeyScope(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3241,6 +2864,7 @@ func (ec *executionContext) _RevokeAccessKeyPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3279,6 +2903,7 @@ func (ec *executionContext) _RevokeJoinTokenPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3322,6 +2947,7 @@ func (ec *executionContext) _RotateAccessKeyPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3360,6 +2986,7 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload(ctx context.Conte
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3408,6 +3035,7 @@ func (ec *executionContext) _TokenUse(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3429,14 +3057,11 @@ func (ec *executionContext) marshalNAccessKey2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx context.Context, sel ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
@@ -3453,14 +3078,11 @@ func (ec *executionContext) marshalNAccessKeyEdge2ᚕᚖgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNAccessKeyEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAccessKeyEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyEdge(ctx context.Context, sel ast.SelectionSet, v *model.AccessKeyEdge) graphql.Marshaler {
@@ -3477,14 +3099,11 @@ func (ec *executionContext) marshalNAuditEdge2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNAuditEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAuditEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEdge(ctx context.Context, sel ast.SelectionSet, v *model.AuditEdge) graphql.Marshaler {
@@ -3501,14 +3120,11 @@ func (ec *executionContext) marshalNAuditEntry2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry(ctx context.Context, sel ast.SelectionSet, v *model.AuditEntry) graphql.Marshaler {
@@ -3525,14 +3141,11 @@ func (ec *executionContext) marshalNCertificateAuthority2ᚕᚖgithubᚗcomᚋmu
 		fc.Result = &v[i]
 		return ec.marshalNCertificateAuthority2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthority(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNCertificateAuthority2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthority(ctx context.Context, sel ast.SelectionSet, v *model.CertificateAuthority) graphql.Marshaler {
@@ -3620,14 +3233,11 @@ func (ec *executionContext) marshalNTokenUse2ᚕgithubᚗcomᚋmusterᚑcloudᚋ
 		fc.Result = &v[i]
 		return ec.marshalNTokenUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTokenUse(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx context.Context, sel ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
@@ -3675,14 +3285,11 @@ func (ec *executionContext) marshalOCertificateAuthority2ᚕᚖgithubᚗcomᚋmu
 		fc.Result = &v[i]
 		return ec.marshalNCertificateAuthority2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthority(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalOCreateAccessKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, v *CreateAccessKeyPayload) graphql.Marshaler {
@@ -3722,14 +3329,11 @@ func (ec *executionContext) marshalOJoinToken2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalOJoinToken2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinToken(ctx context.Context, sel ast.SelectionSet, v *model.JoinToken) graphql.Marshaler {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -24,2701 +23,2224 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AgentRequest_id = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", Child: childFields_Int64}
+
 func (ec *executionContext) _AgentRequest_id(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_id(ctx, field)
-		},
+		&fieldInfo_AgentRequest_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AgentRequest", field, false, false, "Int64")
-}
+
+var fieldInfo_AgentRequest_log = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "LogRequest"}
 
 func (ec *executionContext) _AgentRequest_log(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_log(ctx, field)
-		},
+		&fieldInfo_AgentRequest_log,
 		func(ctx context.Context) (any, error) {
 			return obj.Log, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.LogRequest) graphql.Marshaler {
-			return ec.marshalOLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogRequest(ctx, selections, v)
-		},
+
+		ec.marshalOLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LogRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_appLog = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "AppLogRequest"}
 
 func (ec *executionContext) _AgentRequest_appLog(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_appLog(ctx, field)
-		},
+		&fieldInfo_AgentRequest_appLog,
 		func(ctx context.Context) (any, error) {
 			return obj.AppLog, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppLogRequest) graphql.Marshaler {
-			return ec.marshalOAppLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogRequest(ctx, selections, v)
-		},
+
+		ec.marshalOAppLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_appLog(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppLogRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_check = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "CheckRequest"}
 
 func (ec *executionContext) _AgentRequest_check(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_check(ctx, field)
-		},
+		&fieldInfo_AgentRequest_check,
 		func(ctx context.Context) (any, error) {
 			return obj.Check, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.CheckRequest) graphql.Marshaler {
-			return ec.marshalOCheckRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckRequest(ctx, selections, v)
-		},
+
+		ec.marshalOCheckRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CheckRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_exec = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "ExecRequest"}
 
 func (ec *executionContext) _AgentRequest_exec(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_exec(ctx, field)
-		},
+		&fieldInfo_AgentRequest_exec,
 		func(ctx context.Context) (any, error) {
 			return obj.Exec, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ExecRequest) graphql.Marshaler {
-			return ec.marshalOExecRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐExecRequest(ctx, selections, v)
-		},
+
+		ec.marshalOExecRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐExecRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ExecRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_probe = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "ProbeRequest"}
 
 func (ec *executionContext) _AgentRequest_probe(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_probe(ctx, field)
-		},
+		&fieldInfo_AgentRequest_probe,
 		func(ctx context.Context) (any, error) {
 			return obj.Probe, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProbeRequest) graphql.Marshaler {
-			return ec.marshalOProbeRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProbeRequest(ctx, selections, v)
-		},
+
+		ec.marshalOProbeRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProbeRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_probe(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProbeRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_fill = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "FillCheck"}
 
 func (ec *executionContext) _AgentRequest_fill(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_fill(ctx, field)
-		},
+		&fieldInfo_AgentRequest_fill,
 		func(ctx context.Context) (any, error) {
 			return obj.Fill, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.FillCheck) graphql.Marshaler {
-			return ec.marshalOFillCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck(ctx, selections, v)
-		},
+
+		ec.marshalOFillCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_fill(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FillCheck(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AgentRequest_fillState = graphql.FieldInfo[*executionContext]{Object: "AgentRequest", ChildObject: "FillStateRequest"}
 
 func (ec *executionContext) _AgentRequest_fillState(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AgentRequest_fillState(ctx, field)
-		},
+		&fieldInfo_AgentRequest_fillState,
 		func(ctx context.Context) (any, error) {
 			return obj.FillState, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.FillStateRequest) graphql.Marshaler {
-			return ec.marshalOFillStateRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillStateRequest(ctx, selections, v)
-		},
+
+		ec.marshalOFillStateRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillStateRequest,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AgentRequest_fillState(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AgentRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FillStateRequest(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AnswerAgentRequestPayload_wanted = graphql.FieldInfo[*executionContext]{Object: "AnswerAgentRequestPayload", Child: childFields_Boolean}
 
 func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Context, field graphql.CollectedField, obj *AnswerAgentRequestPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AnswerAgentRequestPayload_wanted(ctx, field)
-		},
+		&fieldInfo_AnswerAgentRequestPayload_wanted,
 		func(ctx context.Context) (any, error) {
 			return obj.Wanted, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
-}
+
+var fieldInfo_AppLogRequest_key = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_String}
 
 func (ec *executionContext) _AppLogRequest_key(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_key(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "String")
-}
+
+var fieldInfo_AppLogRequest_filter = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", ChildObject: "LogFilter"}
 
 func (ec *executionContext) _AppLogRequest_filter(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_filter(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_filter,
 		func(ctx context.Context) (any, error) {
 			return obj.Filter, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.LogFilter) graphql.Marshaler {
-			return ec.marshalNLogFilter2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx, selections, v)
-		},
+
+		ec.marshalNLogFilter2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_filter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppLogRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LogFilter(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppLogRequest_from = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_Int64}
 
 func (ec *executionContext) _AppLogRequest_from(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_from(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_from,
 		func(ctx context.Context) (any, error) {
 			return obj.From, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Int64")
-}
+
+var fieldInfo_AppLogRequest_back = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_Int}
 
 func (ec *executionContext) _AppLogRequest_back(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_back(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_back,
 		func(ctx context.Context) (any, error) {
 			return obj.Back, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_back(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Int")
-}
+
+var fieldInfo_AppLogRequest_wait = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _AppLogRequest_wait(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_wait(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_wait,
 		func(ctx context.Context) (any, error) {
 			return obj.Wait, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_AppLogRequest_processes = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_String}
 
 func (ec *executionContext) _AppLogRequest_processes(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_processes(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_processes,
 		func(ctx context.Context) (any, error) {
 			return obj.Processes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_processes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "String")
-}
+
+var fieldInfo_AppLogRequest_compress = graphql.FieldInfo[*executionContext]{Object: "AppLogRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _AppLogRequest_compress(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogRequest_compress(ctx, field)
-		},
+		&fieldInfo_AppLogRequest_compress,
 		func(ctx context.Context) (any, error) {
 			return obj.Compress, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogRequest_compress(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_AssignmentChanges_tag = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", Child: childFields_String}
 
 func (ec *executionContext) _AssignmentChanges_tag(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_tag(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_tag,
 		func(ctx context.Context) (any, error) {
 			return obj.Tag, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AssignmentChanges", field, false, false, "String")
-}
+
+var fieldInfo_AssignmentChanges_complete = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", Child: childFields_Boolean}
 
 func (ec *executionContext) _AssignmentChanges_complete(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_complete(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_complete,
 		func(ctx context.Context) (any, error) {
 			return obj.Complete, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AssignmentChanges", field, false, false, "Boolean")
-}
+
+var fieldInfo_AssignmentChanges_assignments = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", ChildObject: "Assignments"}
 
 func (ec *executionContext) _AssignmentChanges_assignments(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_assignments(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_assignments,
 		func(ctx context.Context) (any, error) {
 			return obj.Assignments, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Assignments) graphql.Marshaler {
-			return ec.marshalNAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignments(ctx, selections, v)
-		},
+
+		ec.marshalNAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignments,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_assignments(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AssignmentChanges",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Assignments(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AssignmentChanges_gone = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", Child: childFields_ID}
 
 func (ec *executionContext) _AssignmentChanges_gone(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_gone(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_gone,
 		func(ctx context.Context) (any, error) {
 			return obj.Gone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.InstanceID) graphql.Marshaler {
-			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AssignmentChanges", field, false, false, "ID")
-}
+
+var fieldInfo_AssignmentChanges_partialTag = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", Child: childFields_String}
 
 func (ec *executionContext) _AssignmentChanges_partialTag(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_partialTag(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_partialTag,
 		func(ctx context.Context) (any, error) {
 			return obj.PartialTag, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_partialTag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AssignmentChanges", field, false, false, "String")
-}
+
+var fieldInfo_AssignmentChanges_partial = graphql.FieldInfo[*executionContext]{Object: "AssignmentChanges", Child: childFields_ID}
 
 func (ec *executionContext) _AssignmentChanges_partial(ctx context.Context, field graphql.CollectedField, obj *model.AssignmentChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AssignmentChanges_partial(ctx, field)
-		},
+		&fieldInfo_AssignmentChanges_partial,
 		func(ctx context.Context) (any, error) {
 			return obj.Partial, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.InstanceID) graphql.Marshaler {
-			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceIDᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AssignmentChanges_partial(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AssignmentChanges", field, false, false, "ID")
-}
+
+var fieldInfo_CheckRequest_service = graphql.FieldInfo[*executionContext]{Object: "CheckRequest", Child: childFields_ID}
 
 func (ec *executionContext) _CheckRequest_service(ctx context.Context, field graphql.CollectedField, obj *model.CheckRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckRequest_service(ctx, field)
-		},
+		&fieldInfo_CheckRequest_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckRequest_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "ID")
-}
+
+var fieldInfo_CheckRequest_check = graphql.FieldInfo[*executionContext]{Object: "CheckRequest", Child: childFields_String}
 
 func (ec *executionContext) _CheckRequest_check(ctx context.Context, field graphql.CollectedField, obj *model.CheckRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckRequest_check(ctx, field)
-		},
+		&fieldInfo_CheckRequest_check,
 		func(ctx context.Context) (any, error) {
 			return obj.Check, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
-}
+
+var fieldInfo_CheckRequest_status = graphql.FieldInfo[*executionContext]{Object: "CheckRequest", Child: childFields_CheckStatus}
 
 func (ec *executionContext) _CheckRequest_status(ctx context.Context, field graphql.CollectedField, obj *model.CheckRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckRequest_status(ctx, field)
-		},
+		&fieldInfo_CheckRequest_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.CheckStatus) graphql.Marshaler {
-			return ec.marshalNCheckStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckStatus(ctx, selections, v)
-		},
+
+		ec.marshalNCheckStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckRequest_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "CheckStatus")
-}
+
+var fieldInfo_CheckRequest_output = graphql.FieldInfo[*executionContext]{Object: "CheckRequest", Child: childFields_String}
 
 func (ec *executionContext) _CheckRequest_output(ctx context.Context, field graphql.CollectedField, obj *model.CheckRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckRequest_output(ctx, field)
-		},
+		&fieldInfo_CheckRequest_output,
 		func(ctx context.Context) (any, error) {
 			return obj.Output, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckRequest_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
-}
+
+var fieldInfo_DirectoryPart_data = graphql.FieldInfo[*executionContext]{Object: "DirectoryPart", Child: childFields_Bytes}
 
 func (ec *executionContext) _DirectoryPart_data(ctx context.Context, field graphql.CollectedField, obj *model.DirectoryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DirectoryPart_data(ctx, field)
-		},
+		&fieldInfo_DirectoryPart_data,
 		func(ctx context.Context) (any, error) {
 			return obj.Data, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
-			return ec.marshalNBytes2ᚕbyte(ctx, selections, v)
-		},
+
+		ec.marshalNBytes2ᚕbyte,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DirectoryPart_data(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("DirectoryPart", field, false, false, "Bytes")
-}
+
+var fieldInfo_DirectoryPart_more = graphql.FieldInfo[*executionContext]{Object: "DirectoryPart", Child: childFields_Boolean}
 
 func (ec *executionContext) _DirectoryPart_more(ctx context.Context, field graphql.CollectedField, obj *model.DirectoryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DirectoryPart_more(ctx, field)
-		},
+		&fieldInfo_DirectoryPart_more,
 		func(ctx context.Context) (any, error) {
 			return obj.More, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DirectoryPart_more(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("DirectoryPart", field, false, false, "Boolean")
-}
+
+var fieldInfo_ExecRequest_session = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_ID}
 
 func (ec *executionContext) _ExecRequest_session(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_session(ctx, field)
-		},
+		&fieldInfo_ExecRequest_session,
 		func(ctx context.Context) (any, error) {
 			return obj.Session, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_session(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "ID")
-}
+
+var fieldInfo_ExecRequest_machine = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_String}
 
 func (ec *executionContext) _ExecRequest_machine(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_machine(ctx, field)
-		},
+		&fieldInfo_ExecRequest_machine,
 		func(ctx context.Context) (any, error) {
 			return obj.Machine, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
-}
+
+var fieldInfo_ExecRequest_command = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_String}
 
 func (ec *executionContext) _ExecRequest_command(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_command(ctx, field)
-		},
+		&fieldInfo_ExecRequest_command,
 		func(ctx context.Context) (any, error) {
 			return obj.Command, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
-}
+
+var fieldInfo_ExecRequest_env = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Map}
 
 func (ec *executionContext) _ExecRequest_env(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_env(ctx, field)
-		},
+		&fieldInfo_ExecRequest_env,
 		func(ctx context.Context) (any, error) {
 			return obj.Env, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Map")
-}
+
+var fieldInfo_ExecRequest_user = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_String}
 
 func (ec *executionContext) _ExecRequest_user(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_user(ctx, field)
-		},
+		&fieldInfo_ExecRequest_user,
 		func(ctx context.Context) (any, error) {
 			return obj.User, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
-}
+
+var fieldInfo_ExecRequest_dir = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_String}
 
 func (ec *executionContext) _ExecRequest_dir(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_dir(ctx, field)
-		},
+		&fieldInfo_ExecRequest_dir,
 		func(ctx context.Context) (any, error) {
 			return obj.Dir, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
-}
+
+var fieldInfo_ExecRequest_terminal = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _ExecRequest_terminal(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_terminal(ctx, field)
-		},
+		&fieldInfo_ExecRequest_terminal,
 		func(ctx context.Context) (any, error) {
 			return obj.Terminal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_terminal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_ExecRequest_rows = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Int}
 
 func (ec *executionContext) _ExecRequest_rows(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_rows(ctx, field)
-		},
+		&fieldInfo_ExecRequest_rows,
 		func(ctx context.Context) (any, error) {
 			return obj.Rows, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_rows(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
-}
+
+var fieldInfo_ExecRequest_columns = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Int}
 
 func (ec *executionContext) _ExecRequest_columns(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_columns(ctx, field)
-		},
+		&fieldInfo_ExecRequest_columns,
 		func(ctx context.Context) (any, error) {
 			return obj.Columns, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_columns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
-}
+
+var fieldInfo_ExecRequest_tools = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _ExecRequest_tools(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_tools(ctx, field)
-		},
+		&fieldInfo_ExecRequest_tools,
 		func(ctx context.Context) (any, error) {
 			return obj.Tools, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_ExecRequest_process = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_String}
 
 func (ec *executionContext) _ExecRequest_process(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_process(ctx, field)
-		},
+		&fieldInfo_ExecRequest_process,
 		func(ctx context.Context) (any, error) {
 			return obj.Process, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
-}
+
+var fieldInfo_ExecRequest_port = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Int}
 
 func (ec *executionContext) _ExecRequest_port(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_port(ctx, field)
-		},
+		&fieldInfo_ExecRequest_port,
 		func(ctx context.Context) (any, error) {
 			return obj.Port, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
-}
+
+var fieldInfo_ExecRequest_fromNode = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _ExecRequest_fromNode(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_fromNode(ctx, field)
-		},
+		&fieldInfo_ExecRequest_fromNode,
 		func(ctx context.Context) (any, error) {
 			return obj.FromNode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_fromNode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_ExecRequest_transfer = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", ChildObject: "VolumeTransfer"}
 
 func (ec *executionContext) _ExecRequest_transfer(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ExecRequest_transfer(ctx, field)
-		},
+		&fieldInfo_ExecRequest_transfer,
 		func(ctx context.Context) (any, error) {
 			return obj.Transfer, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeTransfer) graphql.Marshaler {
-			return ec.marshalOVolumeTransfer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTransfer(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeTransfer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTransfer,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ExecRequest_transfer(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ExecRequest",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeTransfer(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_FillCheck_volume = graphql.FieldInfo[*executionContext]{Object: "FillCheck", Child: childFields_String}
 
 func (ec *executionContext) _FillCheck_volume(ctx context.Context, field graphql.CollectedField, obj *model.FillCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillCheck_volume(ctx, field)
-		},
+		&fieldInfo_FillCheck_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillCheck_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillCheck", field, false, false, "String")
-}
+
+var fieldInfo_FillCheck_files = graphql.FieldInfo[*executionContext]{Object: "FillCheck", ChildObject: "FillFile"}
 
 func (ec *executionContext) _FillCheck_files(ctx context.Context, field graphql.CollectedField, obj *model.FillCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillCheck_files(ctx, field)
-		},
+		&fieldInfo_FillCheck_files,
 		func(ctx context.Context) (any, error) {
 			return obj.Files, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.FillFile) graphql.Marshaler {
-			return ec.marshalNFillFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFillFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillCheck_files(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "FillCheck",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FillFile(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_FillFile_path = graphql.FieldInfo[*executionContext]{Object: "FillFile", Child: childFields_String}
 
 func (ec *executionContext) _FillFile_path(ctx context.Context, field graphql.CollectedField, obj *model.FillFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillFile_path(ctx, field)
-		},
+		&fieldInfo_FillFile_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillFile_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillFile", field, false, false, "String")
-}
+
+var fieldInfo_FillFile_content = graphql.FieldInfo[*executionContext]{Object: "FillFile", Child: childFields_String}
 
 func (ec *executionContext) _FillFile_content(ctx context.Context, field graphql.CollectedField, obj *model.FillFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillFile_content(ctx, field)
-		},
+		&fieldInfo_FillFile_content,
 		func(ctx context.Context) (any, error) {
 			return obj.Content, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillFile_content(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillFile", field, false, false, "String")
-}
+
+var fieldInfo_FillStateRequest_volume = graphql.FieldInfo[*executionContext]{Object: "FillStateRequest", Child: childFields_String}
 
 func (ec *executionContext) _FillStateRequest_volume(ctx context.Context, field graphql.CollectedField, obj *model.FillStateRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillStateRequest_volume(ctx, field)
-		},
+		&fieldInfo_FillStateRequest_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillStateRequest_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillStateRequest", field, false, false, "String")
-}
+
+var fieldInfo_FillStateRequest_question = graphql.FieldInfo[*executionContext]{Object: "FillStateRequest", Child: childFields_Bytes}
 
 func (ec *executionContext) _FillStateRequest_question(ctx context.Context, field graphql.CollectedField, obj *model.FillStateRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillStateRequest_question(ctx, field)
-		},
+		&fieldInfo_FillStateRequest_question,
 		func(ctx context.Context) (any, error) {
 			return obj.Question, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
-			return ec.marshalOBytes2ᚕbyte(ctx, selections, v)
-		},
+
+		ec.marshalOBytes2ᚕbyte,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FillStateRequest_question(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillStateRequest", field, false, false, "Bytes")
-}
+
+var fieldInfo_FillStateRequest_key = graphql.FieldInfo[*executionContext]{Object: "FillStateRequest", Child: childFields_String}
 
 func (ec *executionContext) _FillStateRequest_key(ctx context.Context, field graphql.CollectedField, obj *model.FillStateRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillStateRequest_key(ctx, field)
-		},
+		&fieldInfo_FillStateRequest_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillStateRequest_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillStateRequest", field, false, false, "String")
-}
+
+var fieldInfo_FillStateRequest_offset = graphql.FieldInfo[*executionContext]{Object: "FillStateRequest", Child: childFields_Int}
 
 func (ec *executionContext) _FillStateRequest_offset(ctx context.Context, field graphql.CollectedField, obj *model.FillStateRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillStateRequest_offset(ctx, field)
-		},
+		&fieldInfo_FillStateRequest_offset,
 		func(ctx context.Context) (any, error) {
 			return obj.Offset, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillStateRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillStateRequest", field, false, false, "Int")
-}
+
+var fieldInfo_FirstBoot_sshKeys = graphql.FieldInfo[*executionContext]{Object: "FirstBoot", Child: childFields_String}
 
 func (ec *executionContext) _FirstBoot_sshKeys(ctx context.Context, field graphql.CollectedField, obj *model.FirstBoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FirstBoot_sshKeys(ctx, field)
-		},
+		&fieldInfo_FirstBoot_sshKeys,
 		func(ctx context.Context) (any, error) {
 			return obj.SSHKeys, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FirstBoot_sshKeys(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FirstBoot", field, false, false, "String")
-}
+
+var fieldInfo_FirstBoot_userDataId = graphql.FieldInfo[*executionContext]{Object: "FirstBoot", Child: childFields_String}
 
 func (ec *executionContext) _FirstBoot_userDataId(ctx context.Context, field graphql.CollectedField, obj *model.FirstBoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FirstBoot_userDataId(ctx, field)
-		},
+		&fieldInfo_FirstBoot_userDataId,
 		func(ctx context.Context) (any, error) {
 			return obj.UserDataID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FirstBoot_userDataId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FirstBoot", field, false, false, "String")
-}
+
+var fieldInfo_FirstBoot_copiedVolumes = graphql.FieldInfo[*executionContext]{Object: "FirstBoot", Child: childFields_String}
 
 func (ec *executionContext) _FirstBoot_copiedVolumes(ctx context.Context, field graphql.CollectedField, obj *model.FirstBoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FirstBoot_copiedVolumes(ctx, field)
-		},
+		&fieldInfo_FirstBoot_copiedVolumes,
 		func(ctx context.Context) (any, error) {
 			return obj.CopiedVolumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FirstBoot_copiedVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FirstBoot", field, false, false, "String")
-}
+
+var fieldInfo_FirstBoot_newVolumes = graphql.FieldInfo[*executionContext]{Object: "FirstBoot", Child: childFields_String}
 
 func (ec *executionContext) _FirstBoot_newVolumes(ctx context.Context, field graphql.CollectedField, obj *model.FirstBoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FirstBoot_newVolumes(ctx, field)
-		},
+		&fieldInfo_FirstBoot_newVolumes,
 		func(ctx context.Context) (any, error) {
 			return obj.NewVolumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FirstBoot_newVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FirstBoot", field, false, false, "String")
-}
+
+var fieldInfo_InstanceRoot_volume = graphql.FieldInfo[*executionContext]{Object: "InstanceRoot", Child: childFields_String}
 
 func (ec *executionContext) _InstanceRoot_volume(ctx context.Context, field graphql.CollectedField, obj *model.InstanceRoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InstanceRoot_volume(ctx, field)
-		},
+		&fieldInfo_InstanceRoot_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InstanceRoot_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InstanceRoot", field, false, false, "String")
-}
+
+var fieldInfo_InstanceRoot_fill = graphql.FieldInfo[*executionContext]{Object: "InstanceRoot", Child: childFields_Boolean}
 
 func (ec *executionContext) _InstanceRoot_fill(ctx context.Context, field graphql.CollectedField, obj *model.InstanceRoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InstanceRoot_fill(ctx, field)
-		},
+		&fieldInfo_InstanceRoot_fill,
 		func(ctx context.Context) (any, error) {
 			return obj.Fill, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InstanceRoot_fill(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InstanceRoot", field, false, false, "Boolean")
-}
+
+var fieldInfo_InstanceRoot_new = graphql.FieldInfo[*executionContext]{Object: "InstanceRoot", Child: childFields_Boolean}
 
 func (ec *executionContext) _InstanceRoot_new(ctx context.Context, field graphql.CollectedField, obj *model.InstanceRoot) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InstanceRoot_new(ctx, field)
-		},
+		&fieldInfo_InstanceRoot_new,
 		func(ctx context.Context) (any, error) {
 			return obj.New, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InstanceRoot_new(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InstanceRoot", field, false, false, "Boolean")
-}
+
+var fieldInfo_LogFilter_since = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_Time}
 
 func (ec *executionContext) _LogFilter_since(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_since(ctx, field)
-		},
+		&fieldInfo_LogFilter_since,
 		func(ctx context.Context) (any, error) {
 			return obj.Since, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Time")
-}
+
+var fieldInfo_LogFilter_until = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_Time}
 
 func (ec *executionContext) _LogFilter_until(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_until(ctx, field)
-		},
+		&fieldInfo_LogFilter_until,
 		func(ctx context.Context) (any, error) {
 			return obj.Until, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Time")
-}
+
+var fieldInfo_LogFilter_release = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_Int}
 
 func (ec *executionContext) _LogFilter_release(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_release(ctx, field)
-		},
+		&fieldInfo_LogFilter_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Int")
-}
+
+var fieldInfo_LogFilter_service = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_ID}
 
 func (ec *executionContext) _LogFilter_service(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_service(ctx, field)
-		},
+		&fieldInfo_LogFilter_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "ID")
-}
+
+var fieldInfo_LogFilter_stream = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_LogStream}
 
 func (ec *executionContext) _LogFilter_stream(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_stream(ctx, field)
-		},
+		&fieldInfo_LogFilter_stream,
 		func(ctx context.Context) (any, error) {
 			return obj.Stream, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.LogStream) graphql.Marshaler {
-			return ec.marshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx, selections, v)
-		},
+
+		ec.marshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_stream(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "LogStream")
-}
+
+var fieldInfo_LogFilter_grep = graphql.FieldInfo[*executionContext]{Object: "LogFilter", Child: childFields_String}
 
 func (ec *executionContext) _LogFilter_grep(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogFilter_grep(ctx, field)
-		},
+		&fieldInfo_LogFilter_grep,
 		func(ctx context.Context) (any, error) {
 			return obj.Grep, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogFilter_grep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "String")
-}
+
+var fieldInfo_LogRequest_machine = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_String}
 
 func (ec *executionContext) _LogRequest_machine(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_machine(ctx, field)
-		},
+		&fieldInfo_LogRequest_machine,
 		func(ctx context.Context) (any, error) {
 			return obj.Machine, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
-}
+
+var fieldInfo_LogRequest_process = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_String}
 
 func (ec *executionContext) _LogRequest_process(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_process(ctx, field)
-		},
+		&fieldInfo_LogRequest_process,
 		func(ctx context.Context) (any, error) {
 			return obj.Process, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
-}
+
+var fieldInfo_LogRequest_offset = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_Int64}
 
 func (ec *executionContext) _LogRequest_offset(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_offset(ctx, field)
-		},
+		&fieldInfo_LogRequest_offset,
 		func(ctx context.Context) (any, error) {
 			return obj.Offset, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int64")
-}
+
+var fieldInfo_LogRequest_tail = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_Int}
 
 func (ec *executionContext) _LogRequest_tail(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_tail(ctx, field)
-		},
+		&fieldInfo_LogRequest_tail,
 		func(ctx context.Context) (any, error) {
 			return obj.Tail, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_tail(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
-}
+
+var fieldInfo_LogRequest_limit = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_Int}
 
 func (ec *executionContext) _LogRequest_limit(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_limit(ctx, field)
-		},
+		&fieldInfo_LogRequest_limit,
 		func(ctx context.Context) (any, error) {
 			return obj.Limit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_limit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
-}
+
+var fieldInfo_LogRequest_wait = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _LogRequest_wait(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_wait(ctx, field)
-		},
+		&fieldInfo_LogRequest_wait,
 		func(ctx context.Context) (any, error) {
 			return obj.Wait, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_LogRequest_acrossStarts = graphql.FieldInfo[*executionContext]{Object: "LogRequest", Child: childFields_Boolean}
 
 func (ec *executionContext) _LogRequest_acrossStarts(ctx context.Context, field graphql.CollectedField, obj *model.LogRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogRequest_acrossStarts(ctx, field)
-		},
+		&fieldInfo_LogRequest_acrossStarts,
 		func(ctx context.Context) (any, error) {
 			return obj.AcrossStarts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogRequest_acrossStarts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
-}
+
+var fieldInfo_Peer_id = graphql.FieldInfo[*executionContext]{Object: "Peer", Child: childFields_ID}
 
 func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.CollectedField, obj *model.Peer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peer_id(ctx, field)
-		},
+		&fieldInfo_Peer_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peer_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peer", field, false, false, "ID")
-}
+
+var fieldInfo_Peer_addr = graphql.FieldInfo[*executionContext]{Object: "Peer", Child: childFields_String}
 
 func (ec *executionContext) _Peer_addr(ctx context.Context, field graphql.CollectedField, obj *model.Peer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peer_addr(ctx, field)
-		},
+		&fieldInfo_Peer_addr,
 		func(ctx context.Context) (any, error) {
 			return obj.Addr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peer_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
-}
+
+var fieldInfo_Peer_subnet = graphql.FieldInfo[*executionContext]{Object: "Peer", Child: childFields_String}
 
 func (ec *executionContext) _Peer_subnet(ctx context.Context, field graphql.CollectedField, obj *model.Peer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peer_subnet(ctx, field)
-		},
+		&fieldInfo_Peer_subnet,
 		func(ctx context.Context) (any, error) {
 			return obj.Subnet, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peer_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
-}
+
+var fieldInfo_PeerChanges_tag = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", Child: childFields_String}
 
 func (ec *executionContext) _PeerChanges_tag(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_tag(ctx, field)
-		},
+		&fieldInfo_PeerChanges_tag,
 		func(ctx context.Context) (any, error) {
 			return obj.Tag, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
-}
+
+var fieldInfo_PeerChanges_network = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", Child: childFields_String}
 
 func (ec *executionContext) _PeerChanges_network(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_network(ctx, field)
-		},
+		&fieldInfo_PeerChanges_network,
 		func(ctx context.Context) (any, error) {
 			return obj.Network, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
-}
+
+var fieldInfo_PeerChanges_subnet = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", Child: childFields_String}
 
 func (ec *executionContext) _PeerChanges_subnet(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_subnet(ctx, field)
-		},
+		&fieldInfo_PeerChanges_subnet,
 		func(ctx context.Context) (any, error) {
 			return obj.Subnet, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
-}
+
+var fieldInfo_PeerChanges_complete = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", Child: childFields_Boolean}
 
 func (ec *executionContext) _PeerChanges_complete(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_complete(ctx, field)
-		},
+		&fieldInfo_PeerChanges_complete,
 		func(ctx context.Context) (any, error) {
 			return obj.Complete, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "Boolean")
-}
+
+var fieldInfo_PeerChanges_nodes = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", ChildObject: "Peer"}
 
 func (ec *executionContext) _PeerChanges_nodes(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_nodes(ctx, field)
-		},
+		&fieldInfo_PeerChanges_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Peer) graphql.Marshaler {
-			return ec.marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PeerChanges",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Peer(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PeerChanges_gone = graphql.FieldInfo[*executionContext]{Object: "PeerChanges", Child: childFields_ID}
 
 func (ec *executionContext) _PeerChanges_gone(ctx context.Context, field graphql.CollectedField, obj *model.PeerChanges) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PeerChanges_gone(ctx, field)
-		},
+		&fieldInfo_PeerChanges_gone,
 		func(ctx context.Context) (any, error) {
 			return obj.Gone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeIDᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeIDᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PeerChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "ID")
-}
+
+var fieldInfo_Peers_tag = graphql.FieldInfo[*executionContext]{Object: "Peers", Child: childFields_String}
 
 func (ec *executionContext) _Peers_tag(ctx context.Context, field graphql.CollectedField, obj *model.Peers) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peers_tag(ctx, field)
-		},
+		&fieldInfo_Peers_tag,
 		func(ctx context.Context) (any, error) {
 			return obj.Tag, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peers_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
-}
+
+var fieldInfo_Peers_network = graphql.FieldInfo[*executionContext]{Object: "Peers", Child: childFields_String}
 
 func (ec *executionContext) _Peers_network(ctx context.Context, field graphql.CollectedField, obj *model.Peers) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peers_network(ctx, field)
-		},
+		&fieldInfo_Peers_network,
 		func(ctx context.Context) (any, error) {
 			return obj.Network, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peers_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
-}
+
+var fieldInfo_Peers_subnet = graphql.FieldInfo[*executionContext]{Object: "Peers", Child: childFields_String}
 
 func (ec *executionContext) _Peers_subnet(ctx context.Context, field graphql.CollectedField, obj *model.Peers) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peers_subnet(ctx, field)
-		},
+		&fieldInfo_Peers_subnet,
 		func(ctx context.Context) (any, error) {
 			return obj.Subnet, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peers_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
-}
+
+var fieldInfo_Peers_nodes = graphql.FieldInfo[*executionContext]{Object: "Peers", ChildObject: "Peer"}
 
 func (ec *executionContext) _Peers_nodes(ctx context.Context, field graphql.CollectedField, obj *model.Peers) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Peers_nodes(ctx, field)
-		},
+		&fieldInfo_Peers_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Peer) graphql.Marshaler {
-			return ec.marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Peers",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Peer(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProbeRequest_kind = graphql.FieldInfo[*executionContext]{Object: "ProbeRequest", Child: childFields_LinkKind}
 
 func (ec *executionContext) _ProbeRequest_kind(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProbeRequest_kind(ctx, field)
-		},
+		&fieldInfo_ProbeRequest_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.LinkKind) graphql.Marshaler {
-			return ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx, selections, v)
-		},
+
+		ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProbeRequest_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "LinkKind")
-}
+
+var fieldInfo_ProbeRequest_machine = graphql.FieldInfo[*executionContext]{Object: "ProbeRequest", Child: childFields_String}
 
 func (ec *executionContext) _ProbeRequest_machine(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProbeRequest_machine(ctx, field)
-		},
+		&fieldInfo_ProbeRequest_machine,
 		func(ctx context.Context) (any, error) {
 			return obj.Machine, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProbeRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "String")
-}
+
+var fieldInfo_ProbeRequest_target = graphql.FieldInfo[*executionContext]{Object: "ProbeRequest", Child: childFields_String}
 
 func (ec *executionContext) _ProbeRequest_target(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProbeRequest_target(ctx, field)
-		},
+		&fieldInfo_ProbeRequest_target,
 		func(ctx context.Context) (any, error) {
 			return obj.Target, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProbeRequest_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "String")
-}
+
+var fieldInfo_RenewCertificatePayload_certificate = graphql.FieldInfo[*executionContext]{Object: "RenewCertificatePayload", Child: childFields_String}
 
 func (ec *executionContext) _RenewCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *model.Certificates) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RenewCertificatePayload_certificate(ctx, field)
-		},
+		&fieldInfo_RenewCertificatePayload_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RenewCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
-}
+
+var fieldInfo_RenewCertificatePayload_ca = graphql.FieldInfo[*executionContext]{Object: "RenewCertificatePayload", Child: childFields_String}
 
 func (ec *executionContext) _RenewCertificatePayload_ca(ctx context.Context, field graphql.CollectedField, obj *model.Certificates) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RenewCertificatePayload_ca(ctx, field)
-		},
+		&fieldInfo_RenewCertificatePayload_ca,
 		func(ctx context.Context) (any, error) {
 			return obj.CA, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
-}
+
+var fieldInfo_ReportDirectoryPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ReportDirectoryPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ReportDirectoryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ReportDirectoryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReportDirectoryPayload_revision(ctx, field)
-		},
+		&fieldInfo_ReportDirectoryPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReportDirectoryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReportDirectoryPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ReportIngressPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ReportIngressPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ReportIngressPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ReportIngressPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReportIngressPayload_revision(ctx, field)
-		},
+		&fieldInfo_ReportIngressPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReportIngressPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReportIngressPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ReportPathsPayload_accepted = graphql.FieldInfo[*executionContext]{Object: "ReportPathsPayload", Child: childFields_Boolean}
 
 func (ec *executionContext) _ReportPathsPayload_accepted(ctx context.Context, field graphql.CollectedField, obj *ReportPathsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReportPathsPayload_accepted(ctx, field)
-		},
+		&fieldInfo_ReportPathsPayload_accepted,
 		func(ctx context.Context) (any, error) {
 			return obj.Accepted, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReportPathsPayload_accepted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReportPathsPayload", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeAssignment_name = graphql.FieldInfo[*executionContext]{Object: "VolumeAssignment", Child: childFields_String}
 
 func (ec *executionContext) _VolumeAssignment_name(ctx context.Context, field graphql.CollectedField, obj *model.VolumeAssignment) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeAssignment_name(ctx, field)
-		},
+		&fieldInfo_VolumeAssignment_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
-}
+
+var fieldInfo_VolumeAssignment_id = graphql.FieldInfo[*executionContext]{Object: "VolumeAssignment", Child: childFields_String}
 
 func (ec *executionContext) _VolumeAssignment_id(ctx context.Context, field graphql.CollectedField, obj *model.VolumeAssignment) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeAssignment_id(ctx, field)
-		},
+		&fieldInfo_VolumeAssignment_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
-}
+
+var fieldInfo_VolumeAssignment_new = graphql.FieldInfo[*executionContext]{Object: "VolumeAssignment", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeAssignment_new(ctx context.Context, field graphql.CollectedField, obj *model.VolumeAssignment) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeAssignment_new(ctx, field)
-		},
+		&fieldInfo_VolumeAssignment_new,
 		func(ctx context.Context) (any, error) {
 			return obj.New, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeAssignment_new(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeAssignment_mayBeEmpty = graphql.FieldInfo[*executionContext]{Object: "VolumeAssignment", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeAssignment_mayBeEmpty(ctx context.Context, field graphql.CollectedField, obj *model.VolumeAssignment) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeAssignment_mayBeEmpty(ctx, field)
-		},
+		&fieldInfo_VolumeAssignment_mayBeEmpty,
 		func(ctx context.Context) (any, error) {
 			return obj.MayBeEmpty, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeAssignment_mayBeEmpty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeAssignment_superseded = graphql.FieldInfo[*executionContext]{Object: "VolumeAssignment", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeAssignment_superseded(ctx context.Context, field graphql.CollectedField, obj *model.VolumeAssignment) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeAssignment_superseded(ctx, field)
-		},
+		&fieldInfo_VolumeAssignment_superseded,
 		func(ctx context.Context) (any, error) {
 			return obj.Superseded, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeAssignment_superseded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeTask_job = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_ID}
 
 func (ec *executionContext) _VolumeTask_job(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_job(ctx, field)
-		},
+		&fieldInfo_VolumeTask_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
-}
+
+var fieldInfo_VolumeTask_kind = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_VolumeTaskKind}
 
 func (ec *executionContext) _VolumeTask_kind(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_kind(ctx, field)
-		},
+		&fieldInfo_VolumeTask_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeTaskKind) graphql.Marshaler {
-			return ec.marshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTaskKind(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTaskKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "VolumeTaskKind")
-}
+
+var fieldInfo_VolumeTask_volumes = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", ChildObject: "JobVolume"}
 
 func (ec *executionContext) _VolumeTask_volumes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_volumes(ctx, field)
-		},
+		&fieldInfo_VolumeTask_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.JobVolume) graphql.Marshaler {
-			return ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeTask",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeTask_key = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTask_key(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_key(ctx, field)
-		},
+		&fieldInfo_VolumeTask_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTask_now = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeTask_now(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_now(ctx, field)
-		},
+		&fieldInfo_VolumeTask_now,
 		func(ctx context.Context) (any, error) {
 			return obj.Now, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_now(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeTask_policy = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", ChildObject: "BackupPolicy"}
 
 func (ec *executionContext) _VolumeTask_policy(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_policy(ctx, field)
-		},
+		&fieldInfo_VolumeTask_policy,
 		func(ctx context.Context) (any, error) {
 			return obj.Policy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.BackupPolicy) graphql.Marshaler {
-			return ec.marshalOBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy(ctx, selections, v)
-		},
+
+		ec.marshalOBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_policy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeTask",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_BackupPolicy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeTask_service = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_ID}
 
 func (ec *executionContext) _VolumeTask_service(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_service(ctx, field)
-		},
+		&fieldInfo_VolumeTask_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
-}
+
+var fieldInfo_VolumeTask_retain = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_retain(ctx, field)
-		},
+		&fieldInfo_VolumeTask_retain,
 		func(ctx context.Context) (any, error) {
 			return obj.Retain, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTask_hooks = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", ChildObject: "BackupHook"}
 
 func (ec *executionContext) _VolumeTask_hooks(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_hooks(ctx, field)
-		},
+		&fieldInfo_VolumeTask_hooks,
 		func(ctx context.Context) (any, error) {
 			return obj.Hooks, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.BackupHook) graphql.Marshaler {
-			return ec.marshalNBackupHook2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHookᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNBackupHook2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHookᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_hooks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeTask",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_BackupHook(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeTask_images = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTask_images(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_images(ctx, field)
-		},
+		&fieldInfo_VolumeTask_images,
 		func(ctx context.Context) (any, error) {
 			return obj.Images, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTask_damaged = graphql.FieldInfo[*executionContext]{Object: "VolumeTask", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTask_damaged(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTask_damaged(ctx, field)
-		},
+		&fieldInfo_VolumeTask_damaged,
 		func(ctx context.Context) (any, error) {
 			return obj.Damaged, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTask_damaged(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTransfer_volume = graphql.FieldInfo[*executionContext]{Object: "VolumeTransfer", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTransfer_volume(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTransfer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTransfer_volume(ctx, field)
-		},
+		&fieldInfo_VolumeTransfer_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTransfer_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTransfer", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTransfer_job = graphql.FieldInfo[*executionContext]{Object: "VolumeTransfer", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTransfer_job(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTransfer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTransfer_job(ctx, field)
-		},
+		&fieldInfo_VolumeTransfer_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTransfer_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTransfer", field, false, false, "String")
-}
+
+var fieldInfo_VolumeTransfer_kept = graphql.FieldInfo[*executionContext]{Object: "VolumeTransfer", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeTransfer_kept(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTransfer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTransfer_kept(ctx, field)
-		},
+		&fieldInfo_VolumeTransfer_kept,
 		func(ctx context.Context) (any, error) {
 			return obj.Kept, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeTransfer_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTransfer", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeTransfer_provenance = graphql.FieldInfo[*executionContext]{Object: "VolumeTransfer", Child: childFields_String}
 
 func (ec *executionContext) _VolumeTransfer_provenance(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTransfer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeTransfer_provenance(ctx, field)
-		},
+		&fieldInfo_VolumeTransfer_provenance,
 		func(ctx context.Context) (any, error) {
 			return obj.Provenance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_VolumeTransfer_provenance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeTransfer", field, false, false, "String")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -3621,6 +3143,7 @@ func (ec *executionContext) _AgentRequest(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3654,6 +3177,7 @@ func (ec *executionContext) _AnswerAgentRequestPayload(ctx context.Context, sel 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3717,6 +3241,7 @@ func (ec *executionContext) _AppLogRequest(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3775,6 +3300,7 @@ func (ec *executionContext) _AssignmentChanges(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3823,6 +3349,7 @@ func (ec *executionContext) _CheckRequest(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3861,6 +3388,7 @@ func (ec *executionContext) _DirectoryPart(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3959,6 +3487,7 @@ func (ec *executionContext) _ExecRequest(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3997,6 +3526,7 @@ func (ec *executionContext) _FillCheck(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4035,6 +3565,7 @@ func (ec *executionContext) _FillFile(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4083,6 +3614,7 @@ func (ec *executionContext) _FillStateRequest(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4131,6 +3663,7 @@ func (ec *executionContext) _FirstBoot(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4174,6 +3707,7 @@ func (ec *executionContext) _InstanceRoot(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4232,6 +3766,7 @@ func (ec *executionContext) _LogFilter(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4295,6 +3830,7 @@ func (ec *executionContext) _LogRequest(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4338,6 +3874,7 @@ func (ec *executionContext) _Peer(ctx context.Context, sel ast.SelectionSet, obj
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4396,6 +3933,7 @@ func (ec *executionContext) _PeerChanges(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4444,6 +3982,7 @@ func (ec *executionContext) _Peers(ctx context.Context, sel ast.SelectionSet, ob
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4487,6 +4026,7 @@ func (ec *executionContext) _ProbeRequest(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4525,6 +4065,7 @@ func (ec *executionContext) _RenewCertificatePayload(ctx context.Context, sel as
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4558,6 +4099,7 @@ func (ec *executionContext) _ReportDirectoryPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4591,6 +4133,7 @@ func (ec *executionContext) _ReportIngressPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4624,6 +4167,7 @@ func (ec *executionContext) _ReportPathsPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4677,6 +4221,7 @@ func (ec *executionContext) _VolumeAssignment(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4760,6 +4305,7 @@ func (ec *executionContext) _VolumeTask(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4808,6 +4354,7 @@ func (ec *executionContext) _VolumeTransfer(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4838,14 +4385,11 @@ func (ec *executionContext) marshalNFillFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋ
 		fc.Result = &v[i]
 		return ec.marshalNFillFile2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFile(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNHostOutageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostOutageInput(ctx context.Context, v any) (model.HostOutageInput, error) {
@@ -4863,14 +4407,11 @@ func (ec *executionContext) marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋm
 		fc.Result = &v[i]
 		return ec.marshalNPeer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeer(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNPeer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeer(ctx context.Context, sel ast.SelectionSet, v *model.Peer) graphql.Marshaler {
@@ -4912,14 +4453,11 @@ func (ec *executionContext) marshalNVolumeAssignment2ᚕᚖgithubᚗcomᚋmuster
 		fc.Result = &v[i]
 		return ec.marshalNVolumeAssignment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeAssignment(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeAssignment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeAssignment(ctx context.Context, sel ast.SelectionSet, v *model.VolumeAssignment) graphql.Marshaler {
@@ -4951,14 +4489,11 @@ func (ec *executionContext) marshalNVolumeTask2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNVolumeTask2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTask(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeTask2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeTask(ctx context.Context, sel ast.SelectionSet, v *model.VolumeTask) graphql.Marshaler {

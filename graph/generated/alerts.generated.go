@@ -9,7 +9,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -26,785 +25,644 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AddAlertTargetPayload_target = graphql.FieldInfo[*executionContext]{Object: "AddAlertTargetPayload", ChildObject: "AlertTarget"}
+
 func (ec *executionContext) _AddAlertTargetPayload_target(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AddAlertTargetPayload_target(ctx, field)
-		},
+		&fieldInfo_AddAlertTargetPayload_target,
 		func(ctx context.Context) (any, error) {
 			return obj.Target, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AlertTarget) graphql.Marshaler {
-			return ec.marshalOAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx, selections, v)
-		},
+
+		ec.marshalOAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AddAlertTargetPayload_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AddAlertTargetPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AlertTarget(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AddAlertTargetPayload_signingKey = graphql.FieldInfo[*executionContext]{Object: "AddAlertTargetPayload", Child: childFields_String}
 
 func (ec *executionContext) _AddAlertTargetPayload_signingKey(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AddAlertTargetPayload_signingKey(ctx, field)
-		},
+		&fieldInfo_AddAlertTargetPayload_signingKey,
 		func(ctx context.Context) (any, error) {
 			return obj.SigningKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AddAlertTargetPayload_signingKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AddAlertTargetPayload", field, false, false, "String")
-}
+
+var fieldInfo_AddAlertTargetPayload_revision = graphql.FieldInfo[*executionContext]{Object: "AddAlertTargetPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _AddAlertTargetPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AddAlertTargetPayload_revision(ctx, field)
-		},
+		&fieldInfo_AddAlertTargetPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AddAlertTargetPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AddAlertTargetPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Alert_id = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_String}
 
 func (ec *executionContext) _Alert_id(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_id(ctx, field)
-		},
+		&fieldInfo_Alert_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
-}
+
+var fieldInfo_Alert_subject = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_String}
 
 func (ec *executionContext) _Alert_subject(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_subject(ctx, field)
-		},
+		&fieldInfo_Alert_subject,
 		func(ctx context.Context) (any, error) {
 			return obj.Subject, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
-}
+
+var fieldInfo_Alert_severity = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_Severity}
 
 func (ec *executionContext) _Alert_severity(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_severity(ctx, field)
-		},
+		&fieldInfo_Alert_severity,
 		func(ctx context.Context) (any, error) {
 			return obj.Severity, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "Severity")
-}
+
+var fieldInfo_Alert_summary = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_String}
 
 func (ec *executionContext) _Alert_summary(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_summary(ctx, field)
-		},
+		&fieldInfo_Alert_summary,
 		func(ctx context.Context) (any, error) {
 			return obj.Summary, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
-}
+
+var fieldInfo_Alert_since = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_Time}
 
 func (ec *executionContext) _Alert_since(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_since(ctx, field)
-		},
+		&fieldInfo_Alert_since,
 		func(ctx context.Context) (any, error) {
 			return obj.Since, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "Time")
-}
+
+var fieldInfo_Alert_targets = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_String}
 
 func (ec *executionContext) _Alert_targets(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_targets(ctx, field)
-		},
+		&fieldInfo_Alert_targets,
 		func(ctx context.Context) (any, error) {
 			return obj.Targets, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_targets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
-}
+
+var fieldInfo_Alert_silenced = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_Boolean}
 
 func (ec *executionContext) _Alert_silenced(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_silenced(ctx, field)
-		},
+		&fieldInfo_Alert_silenced,
 		func(ctx context.Context) (any, error) {
 			return obj.Silenced, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_silenced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "Boolean")
-}
+
+var fieldInfo_Alert_over = graphql.FieldInfo[*executionContext]{Object: "Alert", Child: childFields_Boolean}
 
 func (ec *executionContext) _Alert_over(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alert_over(ctx, field)
-		},
+		&fieldInfo_Alert_over,
 		func(ctx context.Context) (any, error) {
 			return obj.Over, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alert_over(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alert", field, false, false, "Boolean")
-}
+
+var fieldInfo_AlertSettings_alerts = graphql.FieldInfo[*executionContext]{Object: "AlertSettings", Child: childFields_Boolean}
 
 func (ec *executionContext) _AlertSettings_alerts(ctx context.Context, field graphql.CollectedField, obj *model.AlertSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertSettings_alerts(ctx, field)
-		},
+		&fieldInfo_AlertSettings_alerts,
 		func(ctx context.Context) (any, error) {
 			return obj.Alerts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
-			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
-		},
+
+		ec.marshalOBoolean2ᚖbool,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AlertSettings_alerts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertSettings", field, false, false, "Boolean")
-}
+
+var fieldInfo_AlertSettings_alertAfter = graphql.FieldInfo[*executionContext]{Object: "AlertSettings", Child: childFields_Duration}
 
 func (ec *executionContext) _AlertSettings_alertAfter(ctx context.Context, field graphql.CollectedField, obj *model.AlertSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertSettings_alertAfter(ctx, field)
-		},
+		&fieldInfo_AlertSettings_alertAfter,
 		func(ctx context.Context) (any, error) {
 			return obj.AlertAfter, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Duration) graphql.Marshaler {
-			return ec.marshalODuration2ᚖtimeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalODuration2ᚖtimeᚐDuration,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AlertSettings_alertAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertSettings", field, false, false, "Duration")
-}
+
+var fieldInfo_AlertSilence_subject = graphql.FieldInfo[*executionContext]{Object: "AlertSilence", Child: childFields_String}
 
 func (ec *executionContext) _AlertSilence_subject(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertSilence_subject(ctx, field)
-		},
+		&fieldInfo_AlertSilence_subject,
 		func(ctx context.Context) (any, error) {
 			return obj.Subject, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertSilence_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "String")
-}
+
+var fieldInfo_AlertSilence_until = graphql.FieldInfo[*executionContext]{Object: "AlertSilence", Child: childFields_Time}
 
 func (ec *executionContext) _AlertSilence_until(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertSilence_until(ctx, field)
-		},
+		&fieldInfo_AlertSilence_until,
 		func(ctx context.Context) (any, error) {
 			return obj.Until, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertSilence_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "Time")
-}
+
+var fieldInfo_AlertSilence_reason = graphql.FieldInfo[*executionContext]{Object: "AlertSilence", Child: childFields_String}
 
 func (ec *executionContext) _AlertSilence_reason(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertSilence_reason(ctx, field)
-		},
+		&fieldInfo_AlertSilence_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertSilence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "String")
-}
+
+var fieldInfo_AlertTarget_name = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_String}
 
 func (ec *executionContext) _AlertTarget_name(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_name(ctx, field)
-		},
+		&fieldInfo_AlertTarget_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
-}
+
+var fieldInfo_AlertTarget_service = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_String}
 
 func (ec *executionContext) _AlertTarget_service(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_service(ctx, field)
-		},
+		&fieldInfo_AlertTarget_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
-}
+
+var fieldInfo_AlertTarget_after = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_Duration}
 
 func (ec *executionContext) _AlertTarget_after(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_after(ctx, field)
-		},
+		&fieldInfo_AlertTarget_after,
 		func(ctx context.Context) (any, error) {
 			return obj.After, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Duration")
-}
+
+var fieldInfo_AlertTarget_heartbeatEvery = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_Duration}
 
 func (ec *executionContext) _AlertTarget_heartbeatEvery(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_heartbeatEvery(ctx, field)
-		},
+		&fieldInfo_AlertTarget_heartbeatEvery,
 		func(ctx context.Context) (any, error) {
 			return obj.HeartbeatEvery, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_heartbeatEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Duration")
-}
+
+var fieldInfo_AlertTarget_waiting = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_Int}
 
 func (ec *executionContext) _AlertTarget_waiting(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_waiting(ctx, field)
-		},
+		&fieldInfo_AlertTarget_waiting,
 		func(ctx context.Context) (any, error) {
 			return obj.Waiting, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_waiting(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Int")
-}
+
+var fieldInfo_AlertTarget_deliveredAt = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_Time}
 
 func (ec *executionContext) _AlertTarget_deliveredAt(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_deliveredAt(ctx, field)
-		},
+		&fieldInfo_AlertTarget_deliveredAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DeliveredAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_deliveredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Time")
-}
+
+var fieldInfo_AlertTarget_problem = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_String}
 
 func (ec *executionContext) _AlertTarget_problem(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AlertTarget_problem(ctx, field)
-		},
+		&fieldInfo_AlertTarget_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AlertTarget_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
-}
+
+var fieldInfo_Alerting_targets = graphql.FieldInfo[*executionContext]{Object: "Alerting", ChildObject: "AlertTarget"}
 
 func (ec *executionContext) _Alerting_targets(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alerting_targets(ctx, field)
-		},
+		&fieldInfo_Alerting_targets,
 		func(ctx context.Context) (any, error) {
 			return obj.Targets, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AlertTarget) graphql.Marshaler {
-			return ec.marshalNAlertTarget2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTargetᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAlertTarget2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTargetᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alerting_targets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Alerting",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AlertTarget(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Alerting_alerts = graphql.FieldInfo[*executionContext]{Object: "Alerting", ChildObject: "Alert"}
 
 func (ec *executionContext) _Alerting_alerts(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alerting_alerts(ctx, field)
-		},
+		&fieldInfo_Alerting_alerts,
 		func(ctx context.Context) (any, error) {
 			return obj.Alerts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Alert) graphql.Marshaler {
-			return ec.marshalNAlert2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAlert2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alerting_alerts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Alerting",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Alert(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Alerting_alertCount = graphql.FieldInfo[*executionContext]{Object: "Alerting", Child: childFields_Int}
 
 func (ec *executionContext) _Alerting_alertCount(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alerting_alertCount(ctx, field)
-		},
+		&fieldInfo_Alerting_alertCount,
 		func(ctx context.Context) (any, error) {
 			return obj.AlertCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alerting_alertCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Alerting", field, false, false, "Int")
-}
+
+var fieldInfo_Alerting_silences = graphql.FieldInfo[*executionContext]{Object: "Alerting", ChildObject: "AlertSilence"}
 
 func (ec *executionContext) _Alerting_silences(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Alerting_silences(ctx, field)
-		},
+		&fieldInfo_Alerting_silences,
 		func(ctx context.Context) (any, error) {
 			return obj.Silences, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AlertSilence) graphql.Marshaler {
-			return ec.marshalNAlertSilence2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilenceᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAlertSilence2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilenceᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Alerting_silences(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Alerting",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AlertSilence(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveAlertTargetPayload_discarded = graphql.FieldInfo[*executionContext]{Object: "RemoveAlertTargetPayload", Child: childFields_Int}
 
 func (ec *executionContext) _RemoveAlertTargetPayload_discarded(ctx context.Context, field graphql.CollectedField, obj *RemoveAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveAlertTargetPayload_discarded(ctx, field)
-		},
+		&fieldInfo_RemoveAlertTargetPayload_discarded,
 		func(ctx context.Context) (any, error) {
 			return obj.Discarded, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveAlertTargetPayload_discarded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveAlertTargetPayload", field, false, false, "Int")
-}
+
+var fieldInfo_RemoveAlertTargetPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveAlertTargetPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveAlertTargetPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveAlertTargetPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveAlertTargetPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveAlertTargetPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveAlertTargetPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_SilenceAlertsPayload_silence = graphql.FieldInfo[*executionContext]{Object: "SilenceAlertsPayload", ChildObject: "AlertSilence"}
 
 func (ec *executionContext) _SilenceAlertsPayload_silence(ctx context.Context, field graphql.CollectedField, obj *SilenceAlertsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SilenceAlertsPayload_silence(ctx, field)
-		},
+		&fieldInfo_SilenceAlertsPayload_silence,
 		func(ctx context.Context) (any, error) {
 			return obj.Silence, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AlertSilence) graphql.Marshaler {
-			return ec.marshalOAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx, selections, v)
-		},
+
+		ec.marshalOAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SilenceAlertsPayload_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SilenceAlertsPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AlertSilence(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SilenceAlertsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SilenceAlertsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SilenceAlertsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SilenceAlertsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SilenceAlertsPayload_revision(ctx, field)
-		},
+		&fieldInfo_SilenceAlertsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SilenceAlertsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SilenceAlertsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_TestAlertTargetPayload_problem = graphql.FieldInfo[*executionContext]{Object: "TestAlertTargetPayload", Child: childFields_String}
 
 func (ec *executionContext) _TestAlertTargetPayload_problem(ctx context.Context, field graphql.CollectedField, obj *TestAlertTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TestAlertTargetPayload_problem(ctx, field)
-		},
+		&fieldInfo_TestAlertTargetPayload_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_TestAlertTargetPayload_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TestAlertTargetPayload", field, false, false, "String")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -1036,6 +894,7 @@ func (ec *executionContext) _AddAlertTargetPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1104,6 +963,7 @@ func (ec *executionContext) _Alert(ctx context.Context, sel ast.SelectionSet, ob
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1142,6 +1002,7 @@ func (ec *executionContext) _AlertSettings(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1185,6 +1046,7 @@ func (ec *executionContext) _AlertSilence(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1248,6 +1110,7 @@ func (ec *executionContext) _AlertTarget(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1296,6 +1159,7 @@ func (ec *executionContext) _Alerting(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1334,6 +1198,7 @@ func (ec *executionContext) _RemoveAlertTargetPayload(ctx context.Context, sel a
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1372,6 +1237,7 @@ func (ec *executionContext) _SilenceAlertsPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1405,6 +1271,7 @@ func (ec *executionContext) _TestAlertTargetPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1431,14 +1298,11 @@ func (ec *executionContext) marshalNAlert2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋ
 		fc.Result = &v[i]
 		return ec.marshalNAlert2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlert(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAlert2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlert(ctx context.Context, sel ast.SelectionSet, v *model.Alert) graphql.Marshaler {
@@ -1459,14 +1323,11 @@ func (ec *executionContext) marshalNAlertSilence2ᚕᚖgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx context.Context, sel ast.SelectionSet, v *model.AlertSilence) graphql.Marshaler {
@@ -1483,14 +1344,11 @@ func (ec *executionContext) marshalNAlertTarget2ᚕᚖgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx context.Context, sel ast.SelectionSet, v *model.AlertTarget) graphql.Marshaler {

@@ -150,3394 +150,2619 @@ func (ec *executionContext) field_Release_changes_args(ctx context.Context, rawA
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_App_id = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_ID}
+
 func (ec *executionContext) _App_id(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_id(ctx, field)
-		},
+		&fieldInfo_App_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "ID")
-}
+
+var fieldInfo_App_project = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String}
 
 func (ec *executionContext) _App_project(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_project(ctx, field)
-		},
+		&fieldInfo_App_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "String")
-}
+
+var fieldInfo_App_member = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Member"}
 
 func (ec *executionContext) _App_member(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_member(ctx, field)
-		},
+		&fieldInfo_App_member,
 		func(ctx context.Context) (any, error) {
 			return obj.Member, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Member) graphql.Marshaler {
-			return ec.marshalOMember2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMember(ctx, selections, v)
-		},
+
+		ec.marshalOMember2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMember,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_App_member(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Member(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_name = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String}
 
 func (ec *executionContext) _App_name(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_name(ctx, field)
-		},
+		&fieldInfo_App_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "String")
-}
+
+var fieldInfo_App_address = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String}
 
 func (ec *executionContext) _App_address(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_address(ctx, field)
-		},
+		&fieldInfo_App_address,
 		func(ctx context.Context) (any, error) {
 			return obj.Address, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "String")
-}
+
+var fieldInfo_App_domainName = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String, IsMethod: true}
 
 func (ec *executionContext) _App_domainName(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_domainName(ctx, field)
-		},
+		&fieldInfo_App_domainName,
 		func(ctx context.Context) (any, error) {
 			return obj.DomainName(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_domainName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, false, "String")
-}
+
+var fieldInfo_App_replicas = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_replicas(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_replicas(ctx, field)
-		},
+		&fieldInfo_App_replicas,
 		func(ctx context.Context) (any, error) {
 			return obj.Replicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_readyReplicas = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_readyReplicas(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_readyReplicas(ctx, field)
-		},
+		&fieldInfo_App_readyReplicas,
 		func(ctx context.Context) (any, error) {
 			return obj.ReadyReplicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_readyReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_updatedReplicas = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_updatedReplicas(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_updatedReplicas(ctx, field)
-		},
+		&fieldInfo_App_updatedReplicas,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdatedReplicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_updatedReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_waitingReplicas = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_waitingReplicas(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_waitingReplicas(ctx, field)
-		},
+		&fieldInfo_App_waitingReplicas,
 		func(ctx context.Context) (any, error) {
 			return obj.WaitingReplicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_waitingReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_status = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_AppStatus}
 
 func (ec *executionContext) _App_status(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_status(ctx, field)
-		},
+		&fieldInfo_App_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.AppStatus) graphql.Marshaler {
-			return ec.marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppStatus(ctx, selections, v)
-		},
+
+		ec.marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "AppStatus")
-}
+
+var fieldInfo_App_state = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_state(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_state(ctx, field)
-		},
+		&fieldInfo_App_state,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().State(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, true, "String")
-}
+
+var fieldInfo_App_severity = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Severity, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_severity(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_severity(ctx, field)
-		},
+		&fieldInfo_App_severity,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Severity(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, true, "Severity")
-}
+
+var fieldInfo_App_reason = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_reason(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_reason(ctx, field)
-		},
+		&fieldInfo_App_reason,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Reason(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, true, "String")
-}
+
+var fieldInfo_App_statusReason = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String}
 
 func (ec *executionContext) _App_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_statusReason(ctx, field)
-		},
+		&fieldInfo_App_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "String")
-}
+
+var fieldInfo_App_desired = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_DesiredStatus}
 
 func (ec *executionContext) _App_desired(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_desired(ctx, field)
-		},
+		&fieldInfo_App_desired,
 		func(ctx context.Context) (any, error) {
 			return obj.Desired, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.DesiredStatus) graphql.Marshaler {
-			return ec.marshalNDesiredStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDesiredStatus(ctx, selections, v)
-		},
+
+		ec.marshalNDesiredStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDesiredStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "DesiredStatus")
-}
+
+var fieldInfo_App_paused = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Boolean}
 
 func (ec *executionContext) _App_paused(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_paused(ctx, field)
-		},
+		&fieldInfo_App_paused,
 		func(ctx context.Context) (any, error) {
 			return obj.Paused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Boolean")
-}
+
+var fieldInfo_App_targetRelease = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_targetRelease(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_targetRelease(ctx, field)
-		},
+		&fieldInfo_App_targetRelease,
 		func(ctx context.Context) (any, error) {
 			return obj.TargetRelease, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_targetRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_currentRelease = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_currentRelease(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_currentRelease(ctx, field)
-		},
+		&fieldInfo_App_currentRelease,
 		func(ctx context.Context) (any, error) {
 			return obj.CurrentRelease, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_currentRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_previousRelease = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_previousRelease(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_previousRelease(ctx, field)
-		},
+		&fieldInfo_App_previousRelease,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousRelease, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_previousRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_latestRelease = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int}
 
 func (ec *executionContext) _App_latestRelease(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_latestRelease(ctx, field)
-		},
+		&fieldInfo_App_latestRelease,
 		func(ctx context.Context) (any, error) {
 			return obj.LatestRelease, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_latestRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
-}
+
+var fieldInfo_App_rollout = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Rollout"}
 
 func (ec *executionContext) _App_rollout(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_rollout(ctx, field)
-		},
+		&fieldInfo_App_rollout,
 		func(ctx context.Context) (any, error) {
 			return obj.Rollout, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Rollout) graphql.Marshaler {
-			return ec.marshalNRollout2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollout(ctx, selections, v)
-		},
+
+		ec.marshalNRollout2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollout,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_rollout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Rollout(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_backupPolicy = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "BackupPolicy", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_backupPolicy(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_backupPolicy(ctx, field)
-		},
+		&fieldInfo_App_backupPolicy,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().BackupPolicy(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.BackupPolicy) graphql.Marshaler {
-			return ec.marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy(ctx, selections, v)
-		},
+
+		ec.marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_backupPolicy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_BackupPolicy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_alertSettings = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "AlertSettings"}
 
 func (ec *executionContext) _App_alertSettings(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_alertSettings(ctx, field)
-		},
+		&fieldInfo_App_alertSettings,
 		func(ctx context.Context) (any, error) {
 			return obj.AlertSettings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.AlertSettings) graphql.Marshaler {
-			return ec.marshalNAlertSettings2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSettings(ctx, selections, v)
-		},
+
+		ec.marshalNAlertSettings2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSettings,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_alertSettings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AlertSettings(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_volumeRecords = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "VolumeRecord", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_volumeRecords(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_volumeRecords(ctx, field)
-		},
+		&fieldInfo_App_volumeRecords,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().VolumeRecords(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeRecord) graphql.Marshaler {
-			return ec.marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_volumeRecords(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecord(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_releases = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Release", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_releases(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_releases(ctx, field)
-		},
+		&fieldInfo_App_releases,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Releases(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Release) graphql.Marshaler {
-			return ec.marshalNRelease2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReleaseᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRelease2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReleaseᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_releases(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Release(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_services = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Service", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_services(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_services(ctx, field)
-		},
+		&fieldInfo_App_services,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Services(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Service) graphql.Marshaler {
-			return ec.marshalNService2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNService2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Service(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_createdAt = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Time}
 
 func (ec *executionContext) _App_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_createdAt(ctx, field)
-		},
+		&fieldInfo_App_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Time")
-}
+
+var fieldInfo_App_revision = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_Int64}
 
 func (ec *executionContext) _App_revision(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_revision(ctx, field)
-		},
+		&fieldInfo_App_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
-}
+
+var fieldInfo_App_hosts = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Host", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_hosts(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_hosts(ctx, field)
-		},
+		&fieldInfo_App_hosts,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Hosts(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Host) graphql.Marshaler {
-			return ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_hosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_requests = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "RequestStats", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_requests(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_requests(ctx, field)
-		},
+		&fieldInfo_App_requests,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Requests(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RequestStats) graphql.Marshaler {
-			return ec.marshalNRequestStats2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestStats(ctx, selections, v)
-		},
+
+		ec.marshalNRequestStats2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestStats,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_requests(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RequestStats(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_requestHistory = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "RequestHistory", Args: (*executionContext).field_App_requestHistory_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_requestHistory(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_requestHistory(ctx, field)
-		},
+		&fieldInfo_App_requestHistory,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.App().RequestHistory(ctx, obj, fc.Args["span"].(*time.Duration))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RequestHistory) graphql.Marshaler {
-			return ec.marshalNRequestHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestHistory(ctx, selections, v)
-		},
+
+		ec.marshalNRequestHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestHistory,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_requestHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RequestHistory(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_App_requestHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_why = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Why", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_why(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_why(ctx, field)
-		},
+		&fieldInfo_App_why,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().Why(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Why) graphql.Marshaler {
-			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWhy(ctx, selections, v)
-		},
+
+		ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWhy,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Why(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_inProject = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_inProject(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_inProject(ctx, field)
-		},
+		&fieldInfo_App_inProject,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().InProject(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_App_inProject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_jobs = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "JobConnection", Args: (*executionContext).field_App_jobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_jobs(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_jobs(ctx, field)
-		},
+		&fieldInfo_App_jobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.App().Jobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_jobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_App_jobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_usedImage = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "Image", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_usedImage(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_usedImage(ctx, field)
-		},
+		&fieldInfo_App_usedImage,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().UsedImage(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Image) graphql.Marshaler {
-			return ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, selections, v)
-		},
+
+		ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_App_usedImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_usedSecrets = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "SecretConnection", Args: (*executionContext).field_App_usedSecrets_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_usedSecrets(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_usedSecrets(ctx, field)
-		},
+		&fieldInfo_App_usedSecrets,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.App().UsedSecrets(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
-			return ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx, selections, v)
-		},
+
+		ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_usedSecrets(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_SecretConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_App_usedSecrets_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_usedVolumes = graphql.FieldInfo[*executionContext]{Object: "App", ChildObject: "VolumeConnection", Args: (*executionContext).field_App_usedVolumes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_usedVolumes(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_usedVolumes(ctx, field)
-		},
+		&fieldInfo_App_usedVolumes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.App().UsedVolumes(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeConnection) graphql.Marshaler {
-			return ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_usedVolumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "App",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_App_usedVolumes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_App_reasonCode = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_ReasonCode, IsMethod: true}
 
 func (ec *executionContext) _App_reasonCode(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_reasonCode(ctx, field)
-		},
+		&fieldInfo_App_reasonCode,
 		func(ctx context.Context) (any, error) {
 			return obj.ReasonCode(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ReasonCode) graphql.Marshaler {
-			return ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode(ctx, selections, v)
-		},
+
+		ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_reasonCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, false, "ReasonCode")
-}
+
+var fieldInfo_App_reasonSubject = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String, IsMethod: true}
 
 func (ec *executionContext) _App_reasonSubject(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_reasonSubject(ctx, field)
-		},
+		&fieldInfo_App_reasonSubject,
 		func(ctx context.Context) (any, error) {
 			return obj.ReasonSubject(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_reasonSubject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, false, "String")
-}
+
+var fieldInfo_App_stateReason = graphql.FieldInfo[*executionContext]{Object: "App", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _App_stateReason(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_App_stateReason(ctx, field)
-		},
+		&fieldInfo_App_stateReason,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.App().StateReason(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_App_stateReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("App", field, true, true, "String")
-}
+
+var fieldInfo_AppChange_type = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_EventType}
 
 func (ec *executionContext) _AppChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_type(ctx, field)
-		},
+		&fieldInfo_AppChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "EventType")
-}
+
+var fieldInfo_AppChange_cursor = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _AppChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_cursor(ctx, field)
-		},
+		&fieldInfo_AppChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_AppChange_revision = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_Int64}
 
 func (ec *executionContext) _AppChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_revision(ctx, field)
-		},
+		&fieldInfo_AppChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Int64")
-}
+
+var fieldInfo_AppChange_at = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_Time}
 
 func (ec *executionContext) _AppChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_at(ctx, field)
-		},
+		&fieldInfo_AppChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Time")
-}
+
+var fieldInfo_AppChange_kind = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _AppChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_kind(ctx, field)
-		},
+		&fieldInfo_AppChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_AppChange_objectId = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_ID}
 
 func (ec *executionContext) _AppChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_objectId(ctx, field)
-		},
+		&fieldInfo_AppChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "ID")
-}
+
+var fieldInfo_AppChange_reason = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_String}
 
 func (ec *executionContext) _AppChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_reason(ctx, field)
-		},
+		&fieldInfo_AppChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
-}
+
+var fieldInfo_AppChange_actor = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_String}
 
 func (ec *executionContext) _AppChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_actor(ctx, field)
-		},
+		&fieldInfo_AppChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
-}
+
+var fieldInfo_AppChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_ID}
 
 func (ec *executionContext) _AppChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_actorKey(ctx, field)
-		},
+		&fieldInfo_AppChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "ID")
-}
+
+var fieldInfo_AppChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_String}
 
 func (ec *executionContext) _AppChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_AppChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
-}
+
+var fieldInfo_AppChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_String}
 
 func (ec *executionContext) _AppChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_AppChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
-}
+
+var fieldInfo_AppChange_status = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_String}
 
 func (ec *executionContext) _AppChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_status(ctx, field)
-		},
+		&fieldInfo_AppChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
-}
+
+var fieldInfo_AppChange_left = graphql.FieldInfo[*executionContext]{Object: "AppChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _AppChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_left(ctx, field)
-		},
+		&fieldInfo_AppChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_AppChange_app = graphql.FieldInfo[*executionContext]{Object: "AppChange", ChildObject: "App"}
 
 func (ec *executionContext) _AppChange_app(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppChange_app(ctx, field)
-		},
+		&fieldInfo_AppChange_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppChange",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppConnection_edges = graphql.FieldInfo[*executionContext]{Object: "AppConnection", ChildObject: "AppEdge"}
 
 func (ec *executionContext) _AppConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.AppConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppConnection_edges(ctx, field)
-		},
+		&fieldInfo_AppConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.AppEdge) graphql.Marshaler {
-			return ec.marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "AppConnection", ChildObject: "App", IsMethod: true}
 
 func (ec *executionContext) _AppConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.AppConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppConnection_nodes(ctx, field)
-		},
+		&fieldInfo_AppConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.App) graphql.Marshaler {
-			return ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "AppConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _AppConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.AppConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_AppConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "AppConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _AppConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.AppConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_AppConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppConnection", field, true, false, "Int")
-}
+
+var fieldInfo_AppEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "AppEdge", Child: childFields_String}
 
 func (ec *executionContext) _AppEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.AppEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppEdge_cursor(ctx, field)
-		},
+		&fieldInfo_AppEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppEdge", field, false, false, "String")
-}
+
+var fieldInfo_AppEdge_node = graphql.FieldInfo[*executionContext]{Object: "AppEdge", ChildObject: "App"}
 
 func (ec *executionContext) _AppEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.AppEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppEdge_node(ctx, field)
-		},
+		&fieldInfo_AppEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppLogPiece_lines = graphql.FieldInfo[*executionContext]{Object: "AppLogPiece", ChildObject: "LogLine"}
 
 func (ec *executionContext) _AppLogPiece_lines(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogPiece_lines(ctx, field)
-		},
+		&fieldInfo_AppLogPiece_lines,
 		func(ctx context.Context) (any, error) {
 			return obj.Lines, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.LogLine) graphql.Marshaler {
-			return ec.marshalNLogLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLineᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNLogLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLineᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogPiece_lines(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppLogPiece",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LogLine(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppLogPiece_packedLines = graphql.FieldInfo[*executionContext]{Object: "AppLogPiece", Child: childFields_Bytes, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _AppLogPiece_packedLines(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogPiece_packedLines(ctx, field)
-		},
+		&fieldInfo_AppLogPiece_packedLines,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.AppLogPiece().PackedLines(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
-			return ec.marshalNBytes2ᚕbyte(ctx, selections, v)
-		},
+
+		ec.marshalNBytes2ᚕbyte,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogPiece_packedLines(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogPiece", field, true, true, "Bytes")
-}
+
+var fieldInfo_AppLogPiece_notes = graphql.FieldInfo[*executionContext]{Object: "AppLogPiece", Child: childFields_String}
 
 func (ec *executionContext) _AppLogPiece_notes(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogPiece_notes(ctx, field)
-		},
+		&fieldInfo_AppLogPiece_notes,
 		func(ctx context.Context) (any, error) {
 			return obj.Notes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogPiece_notes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "String")
-}
+
+var fieldInfo_AppLogPiece_unrecorded = graphql.FieldInfo[*executionContext]{Object: "AppLogPiece", Child: childFields_ID}
 
 func (ec *executionContext) _AppLogPiece_unrecorded(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogPiece_unrecorded(ctx, field)
-		},
+		&fieldInfo_AppLogPiece_unrecorded,
 		func(ctx context.Context) (any, error) {
 			return obj.Unrecorded, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogPiece_unrecorded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "ID")
-}
+
+var fieldInfo_AppLogPiece_place = graphql.FieldInfo[*executionContext]{Object: "AppLogPiece", Child: childFields_String}
 
 func (ec *executionContext) _AppLogPiece_place(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppLogPiece_place(ctx, field)
-		},
+		&fieldInfo_AppLogPiece_place,
 		func(ctx context.Context) (any, error) {
 			return obj.Place, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppLogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "String")
-}
+
+var fieldInfo_AppPlan_creates = graphql.FieldInfo[*executionContext]{Object: "AppPlan", Child: childFields_Boolean}
 
 func (ec *executionContext) _AppPlan_creates(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_creates(ctx, field)
-		},
+		&fieldInfo_AppPlan_creates,
 		func(ctx context.Context) (any, error) {
 			return obj.Creates, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_creates(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Boolean")
-}
+
+var fieldInfo_AppPlan_release = graphql.FieldInfo[*executionContext]{Object: "AppPlan", Child: childFields_Int}
 
 func (ec *executionContext) _AppPlan_release(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_release(ctx, field)
-		},
+		&fieldInfo_AppPlan_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Int")
-}
+
+var fieldInfo_AppPlan_changes = graphql.FieldInfo[*executionContext]{Object: "AppPlan", ChildObject: "FieldChange"}
 
 func (ec *executionContext) _AppPlan_changes(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_changes(ctx, field)
-		},
+		&fieldInfo_AppPlan_changes,
 		func(ctx context.Context) (any, error) {
 			return obj.Changes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.FieldChange) graphql.Marshaler {
-			return ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppPlan_placements = graphql.FieldInfo[*executionContext]{Object: "AppPlan", ChildObject: "Placement"}
 
 func (ec *executionContext) _AppPlan_placements(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_placements(ctx, field)
-		},
+		&fieldInfo_AppPlan_placements,
 		func(ctx context.Context) (any, error) {
 			return obj.Placements, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Placement) graphql.Marshaler {
-			return ec.marshalNPlacement2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacementᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlacement2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacementᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_placements(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Placement(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppPlan_volumes = graphql.FieldInfo[*executionContext]{Object: "AppPlan", ChildObject: "PlannedVolume"}
 
 func (ec *executionContext) _AppPlan_volumes(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_volumes(ctx, field)
-		},
+		&fieldInfo_AppPlan_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedVolume) graphql.Marshaler {
-			return ec.marshalNPlannedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppPlan_warnings = graphql.FieldInfo[*executionContext]{Object: "AppPlan", ChildObject: "Warning"}
 
 func (ec *executionContext) _AppPlan_warnings(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_warnings(ctx, field)
-		},
+		&fieldInfo_AppPlan_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppPlan_newHosts = graphql.FieldInfo[*executionContext]{Object: "AppPlan", ChildObject: "PlannedHost"}
 
 func (ec *executionContext) _AppPlan_newHosts(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppPlan_newHosts(ctx, field)
-		},
+		&fieldInfo_AppPlan_newHosts,
 		func(ctx context.Context) (any, error) {
 			return obj.NewHosts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedHost) graphql.Marshaler {
-			return ec.marshalNPlannedHost2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedHostᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedHost2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedHostᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppPlan_newHosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedHost(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DeployAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _DeployAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_app(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DeployAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DeployAppPayload_release = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", ChildObject: "Release"}
 
 func (ec *executionContext) _DeployAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_release(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Release) graphql.Marshaler {
-			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease(ctx, selections, v)
-		},
+
+		ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DeployAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Release(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DeployAppPayload_changes = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", ChildObject: "FieldChange"}
 
 func (ec *executionContext) _DeployAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_changes(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_changes,
 		func(ctx context.Context) (any, error) {
 			return obj.Changes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.FieldChange) graphql.Marshaler {
-			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DeployAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DeployAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _DeployAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("DeployAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_DeployAppPayload_volumes = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", ChildObject: "PlannedVolume"}
 
 func (ec *executionContext) _DeployAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_volumes(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.PlannedVolume) graphql.Marshaler {
-			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DeployAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DeployAppPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "DeployAppPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _DeployAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DeployAppPayload_warnings(ctx, field)
-		},
+		&fieldInfo_DeployAppPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DeployAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DeployAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_EditableSettings_version = graphql.FieldInfo[*executionContext]{Object: "EditableSettings", Child: childFields_String}
 
 func (ec *executionContext) _EditableSettings_version(ctx context.Context, field graphql.CollectedField, obj *model.EditableSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EditableSettings_version(ctx, field)
-		},
+		&fieldInfo_EditableSettings_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EditableSettings_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EditableSettings", field, false, false, "String")
-}
+
+var fieldInfo_EditableSettings_given = graphql.FieldInfo[*executionContext]{Object: "EditableSettings", Child: childFields_JSON}
 
 func (ec *executionContext) _EditableSettings_given(ctx context.Context, field graphql.CollectedField, obj *model.EditableSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EditableSettings_given(ctx, field)
-		},
+		&fieldInfo_EditableSettings_given,
 		func(ctx context.Context) (any, error) {
 			return obj.Given, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v map[string]any) graphql.Marshaler {
-			return ec.marshalNJSON2map(ctx, selections, v)
-		},
+
+		ec.marshalNJSON2map,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EditableSettings_given(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EditableSettings", field, false, false, "JSON")
-}
+
+var fieldInfo_EditableSettings_effective = graphql.FieldInfo[*executionContext]{Object: "EditableSettings", Child: childFields_JSON}
 
 func (ec *executionContext) _EditableSettings_effective(ctx context.Context, field graphql.CollectedField, obj *model.EditableSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EditableSettings_effective(ctx, field)
-		},
+		&fieldInfo_EditableSettings_effective,
 		func(ctx context.Context) (any, error) {
 			return obj.Effective, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v map[string]any) graphql.Marshaler {
-			return ec.marshalNJSON2map(ctx, selections, v)
-		},
+
+		ec.marshalNJSON2map,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EditableSettings_effective(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EditableSettings", field, false, false, "JSON")
-}
+
+var fieldInfo_EditableSettings_envNames = graphql.FieldInfo[*executionContext]{Object: "EditableSettings", Child: childFields_String}
 
 func (ec *executionContext) _EditableSettings_envNames(ctx context.Context, field graphql.CollectedField, obj *model.EditableSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EditableSettings_envNames(ctx, field)
-		},
+		&fieldInfo_EditableSettings_envNames,
 		func(ctx context.Context) (any, error) {
 			return obj.EnvNames, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EditableSettings_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EditableSettings", field, false, false, "String")
-}
+
+var fieldInfo_EditableSettings_hosts = graphql.FieldInfo[*executionContext]{Object: "EditableSettings", ChildObject: "Host"}
 
 func (ec *executionContext) _EditableSettings_hosts(ctx context.Context, field graphql.CollectedField, obj *model.EditableSettings) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EditableSettings_hosts(ctx, field)
-		},
+		&fieldInfo_EditableSettings_hosts,
 		func(ctx context.Context) (any, error) {
 			return obj.Hosts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Host) graphql.Marshaler {
-			return ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EditableSettings_hosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "EditableSettings",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_LaunchOneOffPayload_service = graphql.FieldInfo[*executionContext]{Object: "LaunchOneOffPayload", ChildObject: "Service"}
 
 func (ec *executionContext) _LaunchOneOffPayload_service(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LaunchOneOffPayload_service(ctx, field)
-		},
+		&fieldInfo_LaunchOneOffPayload_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
-			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
-		},
+
+		ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LaunchOneOffPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "LaunchOneOffPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Service(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_LaunchOneOffPayload_revision = graphql.FieldInfo[*executionContext]{Object: "LaunchOneOffPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _LaunchOneOffPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LaunchOneOffPayload_revision(ctx, field)
-		},
+		&fieldInfo_LaunchOneOffPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LaunchOneOffPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LaunchOneOffPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_LaunchOneOffPayload_backupJobs = graphql.FieldInfo[*executionContext]{Object: "LaunchOneOffPayload", Child: childFields_String}
 
 func (ec *executionContext) _LaunchOneOffPayload_backupJobs(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LaunchOneOffPayload_backupJobs(ctx, field)
-		},
+		&fieldInfo_LaunchOneOffPayload_backupJobs,
 		func(ctx context.Context) (any, error) {
 			return obj.BackupJobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LaunchOneOffPayload_backupJobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LaunchOneOffPayload", field, false, false, "String")
-}
+
+var fieldInfo_LaunchOneOffPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "LaunchOneOffPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _LaunchOneOffPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LaunchOneOffPayload_warnings(ctx, field)
-		},
+		&fieldInfo_LaunchOneOffPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LaunchOneOffPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "LaunchOneOffPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_LogLine_time = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_Time}
 
 func (ec *executionContext) _LogLine_time(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_time(ctx, field)
-		},
+		&fieldInfo_LogLine_time,
 		func(ctx context.Context) (any, error) {
 			return obj.Time, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_time(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "Time")
-}
+
+var fieldInfo_LogLine_node = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_ID}
 
 func (ec *executionContext) _LogLine_node(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_node(ctx, field)
-		},
+		&fieldInfo_LogLine_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "ID")
-}
+
+var fieldInfo_LogLine_replica = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_String}
 
 func (ec *executionContext) _LogLine_replica(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_replica(ctx, field)
-		},
+		&fieldInfo_LogLine_replica,
 		func(ctx context.Context) (any, error) {
 			return obj.Replica, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "String")
-}
+
+var fieldInfo_LogLine_service = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_ID}
 
 func (ec *executionContext) _LogLine_service(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_service(ctx, field)
-		},
+		&fieldInfo_LogLine_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "ID")
-}
+
+var fieldInfo_LogLine_release = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_Int}
 
 func (ec *executionContext) _LogLine_release(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_release(ctx, field)
-		},
+		&fieldInfo_LogLine_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "Int")
-}
+
+var fieldInfo_LogLine_stream = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_LogStream}
 
 func (ec *executionContext) _LogLine_stream(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_stream(ctx, field)
-		},
+		&fieldInfo_LogLine_stream,
 		func(ctx context.Context) (any, error) {
 			return obj.Stream, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.LogStream) graphql.Marshaler {
-			return ec.marshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx, selections, v)
-		},
+
+		ec.marshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_stream(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "LogStream")
-}
+
+var fieldInfo_LogLine_text = graphql.FieldInfo[*executionContext]{Object: "LogLine", Child: childFields_String}
 
 func (ec *executionContext) _LogLine_text(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogLine_text(ctx, field)
-		},
+		&fieldInfo_LogLine_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogLine_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogLine", field, false, false, "String")
-}
+
+var fieldInfo_Move_instance = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_ID}
 
 func (ec *executionContext) _Move_instance(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_instance(ctx, field)
-		},
+		&fieldInfo_Move_instance,
 		func(ctx context.Context) (any, error) {
 			return obj.Instance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.InstanceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
-}
+
+var fieldInfo_Move_name = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_String}
 
 func (ec *executionContext) _Move_name(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_name(ctx, field)
-		},
+		&fieldInfo_Move_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
-}
+
+var fieldInfo_Move_app = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_String}
 
 func (ec *executionContext) _Move_app(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_app(ctx, field)
-		},
+		&fieldInfo_Move_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
-}
+
+var fieldInfo_Move_action = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_MoveAction}
 
 func (ec *executionContext) _Move_action(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_action(ctx, field)
-		},
+		&fieldInfo_Move_action,
 		func(ctx context.Context) (any, error) {
 			return obj.Action, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.MoveAction) graphql.Marshaler {
-			return ec.marshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveAction(ctx, selections, v)
-		},
+
+		ec.marshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveAction,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "MoveAction")
-}
+
+var fieldInfo_Move_node = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_ID}
 
 func (ec *executionContext) _Move_node(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_node(ctx, field)
-		},
+		&fieldInfo_Move_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
-}
+
+var fieldInfo_Move_reason = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_String}
 
 func (ec *executionContext) _Move_reason(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_reason(ctx, field)
-		},
+		&fieldInfo_Move_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
-}
+
+var fieldInfo_Move_reasonCode = graphql.FieldInfo[*executionContext]{Object: "Move", Child: childFields_ReasonCode}
 
 func (ec *executionContext) _Move_reasonCode(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Move_reasonCode(ctx, field)
-		},
+		&fieldInfo_Move_reasonCode,
 		func(ctx context.Context) (any, error) {
 			return obj.ReasonCode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ReasonCode) graphql.Marshaler {
-			return ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode(ctx, selections, v)
-		},
+
+		ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Move_reasonCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Move", field, false, false, "ReasonCode")
-}
+
+var fieldInfo_NameMeaning_containerId = graphql.FieldInfo[*executionContext]{Object: "NameMeaning", Child: childFields_ID}
 
 func (ec *executionContext) _NameMeaning_containerId(ctx context.Context, field graphql.CollectedField, obj *model.NameMeaning) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NameMeaning_containerId(ctx, field)
-		},
+		&fieldInfo_NameMeaning_containerId,
 		func(ctx context.Context) (any, error) {
 			return obj.ContainerID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOID2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOID2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_NameMeaning_containerId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NameMeaning", field, false, false, "ID")
-}
+
+var fieldInfo_NameMeaning_similarApps = graphql.FieldInfo[*executionContext]{Object: "NameMeaning", Child: childFields_String}
 
 func (ec *executionContext) _NameMeaning_similarApps(ctx context.Context, field graphql.CollectedField, obj *model.NameMeaning) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NameMeaning_similarApps(ctx, field)
-		},
+		&fieldInfo_NameMeaning_similarApps,
 		func(ctx context.Context) (any, error) {
 			return obj.SimilarApps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NameMeaning_similarApps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NameMeaning", field, false, false, "String")
-}
+
+var fieldInfo_ParsedVariables_env = graphql.FieldInfo[*executionContext]{Object: "ParsedVariables", Child: childFields_Map}
 
 func (ec *executionContext) _ParsedVariables_env(ctx context.Context, field graphql.CollectedField, obj *model.ParsedVariables) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ParsedVariables_env(ctx, field)
-		},
+		&fieldInfo_ParsedVariables_env,
 		func(ctx context.Context) (any, error) {
 			return obj.Env, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ParsedVariables_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ParsedVariables", field, false, false, "Map")
-}
+
+var fieldInfo_ParsedVariables_notes = graphql.FieldInfo[*executionContext]{Object: "ParsedVariables", Child: childFields_String}
 
 func (ec *executionContext) _ParsedVariables_notes(ctx context.Context, field graphql.CollectedField, obj *model.ParsedVariables) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ParsedVariables_notes(ctx, field)
-		},
+		&fieldInfo_ParsedVariables_notes,
 		func(ctx context.Context) (any, error) {
 			return obj.Notes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ParsedVariables_notes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ParsedVariables", field, false, false, "String")
-}
+
+var fieldInfo_PauseRolloutPayload_app = graphql.FieldInfo[*executionContext]{Object: "PauseRolloutPayload", ChildObject: "App"}
 
 func (ec *executionContext) _PauseRolloutPayload_app(ctx context.Context, field graphql.CollectedField, obj *PauseRolloutPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PauseRolloutPayload_app(ctx, field)
-		},
+		&fieldInfo_PauseRolloutPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_PauseRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PauseRolloutPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PauseRolloutPayload_revision = graphql.FieldInfo[*executionContext]{Object: "PauseRolloutPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _PauseRolloutPayload_revision(ctx context.Context, field graphql.CollectedField, obj *PauseRolloutPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PauseRolloutPayload_revision(ctx, field)
-		},
+		&fieldInfo_PauseRolloutPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PauseRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PauseRolloutPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Placement_replica = graphql.FieldInfo[*executionContext]{Object: "Placement", Child: childFields_String}
 
 func (ec *executionContext) _Placement_replica(ctx context.Context, field graphql.CollectedField, obj *model.Placement) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Placement_replica(ctx, field)
-		},
+		&fieldInfo_Placement_replica,
 		func(ctx context.Context) (any, error) {
 			return obj.Replica, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Placement_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
-}
+
+var fieldInfo_Placement_action = graphql.FieldInfo[*executionContext]{Object: "Placement", Child: childFields_PlacementAction}
 
 func (ec *executionContext) _Placement_action(ctx context.Context, field graphql.CollectedField, obj *model.Placement) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Placement_action(ctx, field)
-		},
+		&fieldInfo_Placement_action,
 		func(ctx context.Context) (any, error) {
 			return obj.Action, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.PlacementAction) graphql.Marshaler {
-			return ec.marshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacementAction(ctx, selections, v)
-		},
+
+		ec.marshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacementAction,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Placement_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Placement", field, false, false, "PlacementAction")
-}
+
+var fieldInfo_Placement_node = graphql.FieldInfo[*executionContext]{Object: "Placement", Child: childFields_ID}
 
 func (ec *executionContext) _Placement_node(ctx context.Context, field graphql.CollectedField, obj *model.Placement) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Placement_node(ctx, field)
-		},
+		&fieldInfo_Placement_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Placement_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Placement", field, false, false, "ID")
-}
+
+var fieldInfo_Placement_reason = graphql.FieldInfo[*executionContext]{Object: "Placement", Child: childFields_String}
 
 func (ec *executionContext) _Placement_reason(ctx context.Context, field graphql.CollectedField, obj *model.Placement) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Placement_reason(ctx, field)
-		},
+		&fieldInfo_Placement_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
-}
+
+var fieldInfo_PlannedHost_host = graphql.FieldInfo[*executionContext]{Object: "PlannedHost", Child: childFields_String}
 
 func (ec *executionContext) _PlannedHost_host(ctx context.Context, field graphql.CollectedField, obj *model.PlannedHost) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedHost_host(ctx, field)
-		},
+		&fieldInfo_PlannedHost_host,
 		func(ctx context.Context) (any, error) {
 			return obj.Host, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedHost_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedHost", field, false, false, "String")
-}
+
+var fieldInfo_PlannedHost_port = graphql.FieldInfo[*executionContext]{Object: "PlannedHost", Child: childFields_Int}
 
 func (ec *executionContext) _PlannedHost_port(ctx context.Context, field graphql.CollectedField, obj *model.PlannedHost) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedHost_port(ctx, field)
-		},
+		&fieldInfo_PlannedHost_port,
 		func(ctx context.Context) (any, error) {
 			return obj.Port, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedHost_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedHost", field, false, false, "Int")
-}
+
+var fieldInfo_PlannedVolume_replica = graphql.FieldInfo[*executionContext]{Object: "PlannedVolume", Child: childFields_String}
 
 func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedVolume_replica(ctx, field)
-		},
+		&fieldInfo_PlannedVolume_replica,
 		func(ctx context.Context) (any, error) {
 			return obj.Replica, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedVolume_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
-}
+
+var fieldInfo_PlannedVolume_path = graphql.FieldInfo[*executionContext]{Object: "PlannedVolume", Child: childFields_String}
 
 func (ec *executionContext) _PlannedVolume_path(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedVolume_path(ctx, field)
-		},
+		&fieldInfo_PlannedVolume_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedVolume_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
-}
+
+var fieldInfo_PlannedVolume_volume = graphql.FieldInfo[*executionContext]{Object: "PlannedVolume", Child: childFields_String}
 
 func (ec *executionContext) _PlannedVolume_volume(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedVolume_volume(ctx, field)
-		},
+		&fieldInfo_PlannedVolume_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedVolume_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
-}
+
+var fieldInfo_PlannedVolume_use = graphql.FieldInfo[*executionContext]{Object: "PlannedVolume", Child: childFields_VolumeUse}
 
 func (ec *executionContext) _PlannedVolume_use(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedVolume_use(ctx, field)
-		},
+		&fieldInfo_PlannedVolume_use,
 		func(ctx context.Context) (any, error) {
 			return obj.Use, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeUse) graphql.Marshaler {
-			return ec.marshalNVolumeUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeUse(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeUse,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedVolume_use(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "VolumeUse")
-}
+
+var fieldInfo_PlannedVolume_sharedWith = graphql.FieldInfo[*executionContext]{Object: "PlannedVolume", Child: childFields_String}
 
 func (ec *executionContext) _PlannedVolume_sharedWith(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedVolume_sharedWith(ctx, field)
-		},
+		&fieldInfo_PlannedVolume_sharedWith,
 		func(ctx context.Context) (any, error) {
 			return obj.SharedWith, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedVolume_sharedWith(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
-}
+
+var fieldInfo_Release_id = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_ID}
 
 func (ec *executionContext) _Release_id(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_id(ctx, field)
-		},
+		&fieldInfo_Release_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
-}
+
+var fieldInfo_Release_appId = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_ID}
 
 func (ec *executionContext) _Release_appId(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_appId(ctx, field)
-		},
+		&fieldInfo_Release_appId,
 		func(ctx context.Context) (any, error) {
 			return obj.AppID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
-}
+
+var fieldInfo_Release_number = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_Int}
 
 func (ec *executionContext) _Release_number(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_number(ctx, field)
-		},
+		&fieldInfo_Release_number,
 		func(ctx context.Context) (any, error) {
 			return obj.Number, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
-}
+
+var fieldInfo_Release_restartOf = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_Int}
 
 func (ec *executionContext) _Release_restartOf(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_restartOf(ctx, field)
-		},
+		&fieldInfo_Release_restartOf,
 		func(ctx context.Context) (any, error) {
 			return obj.RestartOf, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_restartOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
-}
+
+var fieldInfo_Release_status = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_ReleaseStatus}
 
 func (ec *executionContext) _Release_status(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_status(ctx, field)
-		},
+		&fieldInfo_Release_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ReleaseStatus) graphql.Marshaler {
-			return ec.marshalNReleaseStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReleaseStatus(ctx, selections, v)
-		},
+
+		ec.marshalNReleaseStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReleaseStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "ReleaseStatus")
-}
+
+var fieldInfo_Release_statusReason = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_statusReason(ctx, field)
-		},
+		&fieldInfo_Release_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_output = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_output(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_output(ctx, field)
-		},
+		&fieldInfo_Release_output,
 		func(ctx context.Context) (any, error) {
 			return obj.Output, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_imageDigest = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_imageDigest(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_imageDigest(ctx, field)
-		},
+		&fieldInfo_Release_imageDigest,
 		func(ctx context.Context) (any, error) {
 			return obj.ImageDigest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_spec = graphql.FieldInfo[*executionContext]{Object: "Release", ChildObject: "ReleaseSpec"}
 
 func (ec *executionContext) _Release_spec(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_spec(ctx, field)
-		},
+		&fieldInfo_Release_spec,
 		func(ctx context.Context) (any, error) {
 			return obj.Spec, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.DeployServiceInput) graphql.Marshaler {
-			return ec.marshalNReleaseSpec2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDeployServiceInput(ctx, selections, v)
-		},
+
+		ec.marshalNReleaseSpec2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDeployServiceInput,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_spec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Release",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ReleaseSpec(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Release_reservation = graphql.FieldInfo[*executionContext]{Object: "Release", ChildObject: "Reservation", IsMethod: true}
 
 func (ec *executionContext) _Release_reservation(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_reservation(ctx, field)
-		},
+		&fieldInfo_Release_reservation,
 		func(ctx context.Context) (any, error) {
 			return obj.Reservation(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Reservation) graphql.Marshaler {
-			return ec.marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation(ctx, selections, v)
-		},
+
+		ec.marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_reservation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Release",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Reservation(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Release_envNames = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_envNames(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_envNames(ctx, field)
-		},
+		&fieldInfo_Release_envNames,
 		func(ctx context.Context) (any, error) {
 			return obj.EnvNames, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_beforeDeploy = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_beforeDeploy(ctx, field)
-		},
+		&fieldInfo_Release_beforeDeploy,
 		func(ctx context.Context) (any, error) {
 			return obj.BeforeDeploy, nil
 		},
@@ -3545,7 +2770,7 @@ func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field gra
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -3554,461 +2779,369 @@ func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field gra
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_beforeDeploy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_exclusive = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_Boolean}
 
 func (ec *executionContext) _Release_exclusive(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_exclusive(ctx, field)
-		},
+		&fieldInfo_Release_exclusive,
 		func(ctx context.Context) (any, error) {
 			return obj.Exclusive, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_exclusive(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
-}
+
+var fieldInfo_Release_onePerNode = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_Boolean}
 
 func (ec *executionContext) _Release_onePerNode(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_onePerNode(ctx, field)
-		},
+		&fieldInfo_Release_onePerNode,
 		func(ctx context.Context) (any, error) {
 			return obj.OnePerNode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_onePerNode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
-}
+
+var fieldInfo_Release_actor = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_actor(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_actor(ctx, field)
-		},
+		&fieldInfo_Release_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_createdAt = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_Time}
 
 func (ec *executionContext) _Release_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_createdAt(ctx, field)
-		},
+		&fieldInfo_Release_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "Time")
-}
+
+var fieldInfo_Release_temporaryVolumes = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String}
 
 func (ec *executionContext) _Release_temporaryVolumes(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_temporaryVolumes(ctx, field)
-		},
+		&fieldInfo_Release_temporaryVolumes,
 		func(ctx context.Context) (any, error) {
 			return obj.TemporaryVolumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_temporaryVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
-}
+
+var fieldInfo_Release_sharedVolumes = graphql.FieldInfo[*executionContext]{Object: "Release", Child: childFields_String, IsMethod: true}
 
 func (ec *executionContext) _Release_sharedVolumes(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_sharedVolumes(ctx, field)
-		},
+		&fieldInfo_Release_sharedVolumes,
 		func(ctx context.Context) (any, error) {
 			return obj.SharedVolumes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_sharedVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Release", field, true, false, "String")
-}
+
+var fieldInfo_Release_publicPorts = graphql.FieldInfo[*executionContext]{Object: "Release", ChildObject: "PortMapping", IsMethod: true}
 
 func (ec *executionContext) _Release_publicPorts(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_publicPorts(ctx, field)
-		},
+		&fieldInfo_Release_publicPorts,
 		func(ctx context.Context) (any, error) {
 			return obj.PublicPorts(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
-			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Release_publicPorts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Release",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PortMapping(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Release_changes = graphql.FieldInfo[*executionContext]{Object: "Release", ChildObject: "FieldChange", Args: (*executionContext).field_Release_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Release_changes(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Release_changes(ctx, field)
-		},
+		&fieldInfo_Release_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Release().Changes(ctx, obj, fc.Args["from"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.FieldChange) graphql.Marshaler {
-			return ec.marshalOFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalOFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Release_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Release",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Release_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_image = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_image(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_image(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_image,
 		func(ctx context.Context) (any, error) {
 			return obj.Image, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_cpuLimit = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Int}
 
 func (ec *executionContext) _ReleaseSpec_cpuLimit(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_cpuLimit(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_cpuLimit,
 		func(ctx context.Context) (any, error) {
 			return obj.CPULimit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
-}
+
+var fieldInfo_ReleaseSpec_memLimitMb = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Int}
 
 func (ec *executionContext) _ReleaseSpec_memLimitMb(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_memLimitMb(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_memLimitMb,
 		func(ctx context.Context) (any, error) {
 			return obj.MemLimitMB, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
-}
+
+var fieldInfo_ReleaseSpec_diskLimitMb = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Int}
 
 func (ec *executionContext) _ReleaseSpec_diskLimitMb(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_diskLimitMb(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_diskLimitMb,
 		func(ctx context.Context) (any, error) {
 			return obj.DiskLimitMB, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
-}
+
+var fieldInfo_ReleaseSpec_volumes = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "VolumeMount"}
 
 func (ec *executionContext) _ReleaseSpec_volumes(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_volumes(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeMount) graphql.Marshaler {
-			return ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeMount(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_capabilities = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_capabilities(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_capabilities(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_capabilities,
 		func(ctx context.Context) (any, error) {
 			return obj.Capabilities, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_labels = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Map}
 
 func (ec *executionContext) _ReleaseSpec_labels(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_labels(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_labels,
 		func(ctx context.Context) (any, error) {
 			return obj.Labels, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
-}
+
+var fieldInfo_ReleaseSpec_nodeId = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_ID}
 
 func (ec *executionContext) _ReleaseSpec_nodeId(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_nodeId(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_nodeId,
 		func(ctx context.Context) (any, error) {
 			return obj.NodeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOID2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOID2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "ID")
-}
+
+var fieldInfo_ReleaseSpec_nodeSelector = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Map}
 
 func (ec *executionContext) _ReleaseSpec_nodeSelector(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_nodeSelector(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_nodeSelector,
 		func(ctx context.Context) (any, error) {
 			return obj.NodeSelector, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
-}
+
+var fieldInfo_ReleaseSpec_deployUrl = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_deployUrl(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_deployUrl,
 		func(ctx context.Context) (any, error) {
 			return obj.DeployURL, nil
 		},
@@ -4016,7 +3149,7 @@ func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field gr
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PATH")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PATH")
 				if err != nil {
 					var zeroVal string
 					return zeroVal, err
@@ -4025,54 +3158,48 @@ func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field gr
 					var zeroVal string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_sha256 = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_sha256(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_sha256(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_sha256,
 		func(ctx context.Context) (any, error) {
 			return obj.SHA256, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_command = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_command(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_command,
 		func(ctx context.Context) (any, error) {
 			return obj.Command, nil
 		},
@@ -4080,7 +3207,7 @@ func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field grap
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -4089,1222 +3216,897 @@ func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field grap
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_user = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_user(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_user(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_user,
 		func(ctx context.Context) (any, error) {
 			return obj.User, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_dir = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_dir(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_dir(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_dir,
 		func(ctx context.Context) (any, error) {
 			return obj.Dir, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_stopSignal = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_String}
 
 func (ec *executionContext) _ReleaseSpec_stopSignal(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_stopSignal(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_stopSignal,
 		func(ctx context.Context) (any, error) {
 			return obj.StopSignal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
-}
+
+var fieldInfo_ReleaseSpec_port = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Int}
 
 func (ec *executionContext) _ReleaseSpec_port(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_port(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_port,
 		func(ctx context.Context) (any, error) {
 			return obj.Port, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
-}
+
+var fieldInfo_ReleaseSpec_ports = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "PortMapping", IsMethod: true}
 
 func (ec *executionContext) _ReleaseSpec_ports(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_ports(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_ports,
 		func(ctx context.Context) (any, error) {
 			return obj.Ports(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
-			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PortMapping(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_checks = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "Check"}
 
 func (ec *executionContext) _ReleaseSpec_checks(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_checks(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_checks,
 		func(ctx context.Context) (any, error) {
 			return obj.Checks, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Check) graphql.Marshaler {
-			return ec.marshalNCheck2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNCheck2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Check(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_restart = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "RestartPolicy"}
 
 func (ec *executionContext) _ReleaseSpec_restart(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_restart(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_restart,
 		func(ctx context.Context) (any, error) {
 			return obj.Restart, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RestartPolicy) graphql.Marshaler {
-			return ec.marshalNRestartPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRestartPolicy(ctx, selections, v)
-		},
+
+		ec.marshalNRestartPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRestartPolicy,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RestartPolicy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_registerWhenStable = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "RegistrationSpec"}
 
 func (ec *executionContext) _ReleaseSpec_registerWhenStable(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_registerWhenStable(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_registerWhenStable,
 		func(ctx context.Context) (any, error) {
 			return obj.RegisterWhenStable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.RegistrationSpec) graphql.Marshaler {
-			return ec.marshalNRegistrationSpec2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistrationSpecᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRegistrationSpec2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistrationSpecᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RegistrationSpec(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ReleaseSpec_requireReachable = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Boolean}
 
 func (ec *executionContext) _ReleaseSpec_requireReachable(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_requireReachable(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_requireReachable,
 		func(ctx context.Context) (any, error) {
 			return obj.RequireReachable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Boolean")
-}
+
+var fieldInfo_ReleaseSpec_stableFor = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Duration}
 
 func (ec *executionContext) _ReleaseSpec_stableFor(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_stableFor(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_stableFor,
 		func(ctx context.Context) (any, error) {
 			return obj.StableFor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
-}
+
+var fieldInfo_ReleaseSpec_drainFor = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", Child: childFields_Duration}
 
 func (ec *executionContext) _ReleaseSpec_drainFor(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_drainFor,
 		func(ctx context.Context) (any, error) {
 			return obj.DrainFor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2ᚖtimeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2ᚖtimeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
-}
+
+var fieldInfo_ReleaseSpec_runtime = graphql.FieldInfo[*executionContext]{Object: "ReleaseSpec", ChildObject: "Runtime"}
 
 func (ec *executionContext) _ReleaseSpec_runtime(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ReleaseSpec_runtime(ctx, field)
-		},
+		&fieldInfo_ReleaseSpec_runtime,
 		func(ctx context.Context) (any, error) {
 			return obj.Runtime, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Runtime) graphql.Marshaler {
-			return ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, selections, v)
-		},
+
+		ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ReleaseSpec_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ReleaseSpec",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Runtime(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "RemoveAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveAppPayload_app(ctx, field)
-		},
+		&fieldInfo_RemoveAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveAppPayload_plan = graphql.FieldInfo[*executionContext]{Object: "RemoveAppPayload", ChildObject: "AppPlan"}
 
 func (ec *executionContext) _RemoveAppPayload_plan(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveAppPayload_plan(ctx, field)
-		},
+		&fieldInfo_RemoveAppPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
-			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx, selections, v)
-		},
+
+		ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveAppPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Replica_appId = graphql.FieldInfo[*executionContext]{Object: "Replica", Child: childFields_ID}
 
 func (ec *executionContext) _Replica_appId(ctx context.Context, field graphql.CollectedField, obj *model.Replica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Replica_appId(ctx, field)
-		},
+		&fieldInfo_Replica_appId,
 		func(ctx context.Context) (any, error) {
 			return obj.AppID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Replica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Replica", field, false, false, "ID")
-}
+
+var fieldInfo_Replica_release = graphql.FieldInfo[*executionContext]{Object: "Replica", Child: childFields_Int}
 
 func (ec *executionContext) _Replica_release(ctx context.Context, field graphql.CollectedField, obj *model.Replica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Replica_release(ctx, field)
-		},
+		&fieldInfo_Replica_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Replica_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
-}
+
+var fieldInfo_Replica_number = graphql.FieldInfo[*executionContext]{Object: "Replica", Child: childFields_Int}
 
 func (ec *executionContext) _Replica_number(ctx context.Context, field graphql.CollectedField, obj *model.Replica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Replica_number(ctx, field)
-		},
+		&fieldInfo_Replica_number,
 		func(ctx context.Context) (any, error) {
 			return obj.Number, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Replica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
-}
+
+var fieldInfo_Replica_serving = graphql.FieldInfo[*executionContext]{Object: "Replica", Child: childFields_Boolean}
 
 func (ec *executionContext) _Replica_serving(ctx context.Context, field graphql.CollectedField, obj *model.Replica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Replica_serving(ctx, field)
-		},
+		&fieldInfo_Replica_serving,
 		func(ctx context.Context) (any, error) {
 			return obj.Serving, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Replica_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Replica", field, false, false, "Boolean")
-}
+
+var fieldInfo_Reservation_cpuPercent = graphql.FieldInfo[*executionContext]{Object: "Reservation", Child: childFields_Int}
 
 func (ec *executionContext) _Reservation_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *model.Reservation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Reservation_cpuPercent(ctx, field)
-		},
+		&fieldInfo_Reservation_cpuPercent,
 		func(ctx context.Context) (any, error) {
 			return obj.CPUPercent, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Reservation_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Reservation", field, false, false, "Int")
-}
+
+var fieldInfo_Reservation_memoryMb = graphql.FieldInfo[*executionContext]{Object: "Reservation", Child: childFields_Int}
 
 func (ec *executionContext) _Reservation_memoryMb(ctx context.Context, field graphql.CollectedField, obj *model.Reservation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Reservation_memoryMb(ctx, field)
-		},
+		&fieldInfo_Reservation_memoryMb,
 		func(ctx context.Context) (any, error) {
 			return obj.MemoryMB, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Reservation_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Reservation", field, false, false, "Int")
-}
+
+var fieldInfo_RestartAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "RestartAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _RestartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartAppPayload_app(ctx, field)
-		},
+		&fieldInfo_RestartAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RestartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestartAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestartAppPayload_release = graphql.FieldInfo[*executionContext]{Object: "RestartAppPayload", ChildObject: "Release"}
 
 func (ec *executionContext) _RestartAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartAppPayload_release(ctx, field)
-		},
+		&fieldInfo_RestartAppPayload_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Release) graphql.Marshaler {
-			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease(ctx, selections, v)
-		},
+
+		ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RestartAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestartAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Release(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestartAppPayload_changes = graphql.FieldInfo[*executionContext]{Object: "RestartAppPayload", ChildObject: "FieldChange"}
 
 func (ec *executionContext) _RestartAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartAppPayload_changes(ctx, field)
-		},
+		&fieldInfo_RestartAppPayload_changes,
 		func(ctx context.Context) (any, error) {
 			return obj.Changes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.FieldChange) graphql.Marshaler {
-			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestartAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestartAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestartAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RestartAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RestartAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_RestartAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RestartAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ResumeRolloutPayload_app = graphql.FieldInfo[*executionContext]{Object: "ResumeRolloutPayload", ChildObject: "App"}
 
 func (ec *executionContext) _ResumeRolloutPayload_app(ctx context.Context, field graphql.CollectedField, obj *ResumeRolloutPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ResumeRolloutPayload_app(ctx, field)
-		},
+		&fieldInfo_ResumeRolloutPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ResumeRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ResumeRolloutPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ResumeRolloutPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ResumeRolloutPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ResumeRolloutPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ResumeRolloutPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ResumeRolloutPayload_revision(ctx, field)
-		},
+		&fieldInfo_ResumeRolloutPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ResumeRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ResumeRolloutPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RollbackAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _RollbackAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_app(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RollbackAppPayload_release = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", ChildObject: "Release"}
 
 func (ec *executionContext) _RollbackAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_release(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Release) graphql.Marshaler {
-			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease(ctx, selections, v)
-		},
+
+		ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Release(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RollbackAppPayload_changes = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", ChildObject: "FieldChange"}
 
 func (ec *executionContext) _RollbackAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_changes(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_changes,
 		func(ctx context.Context) (any, error) {
 			return obj.Changes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.FieldChange) graphql.Marshaler {
-			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RollbackAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RollbackAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RollbackAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RollbackAppPayload_volumes = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", ChildObject: "PlannedVolume"}
 
 func (ec *executionContext) _RollbackAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_volumes(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.PlannedVolume) graphql.Marshaler {
-			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RollbackAppPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RollbackAppPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RollbackAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackAppPayload_warnings(ctx, field)
-		},
+		&fieldInfo_RollbackAppPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Rollout_surge = graphql.FieldInfo[*executionContext]{Object: "Rollout", Child: childFields_Int}
 
 func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.CollectedField, obj *model.Rollout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rollout_surge(ctx, field)
-		},
+		&fieldInfo_Rollout_surge,
 		func(ctx context.Context) (any, error) {
 			return obj.Surge, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rollout_surge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
-}
+
+var fieldInfo_Rollout_unavailable = graphql.FieldInfo[*executionContext]{Object: "Rollout", Child: childFields_Int}
 
 func (ec *executionContext) _Rollout_unavailable(ctx context.Context, field graphql.CollectedField, obj *model.Rollout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rollout_unavailable(ctx, field)
-		},
+		&fieldInfo_Rollout_unavailable,
 		func(ctx context.Context) (any, error) {
 			return obj.Unavailable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rollout_unavailable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
-}
+
+var fieldInfo_Rollout_deadline = graphql.FieldInfo[*executionContext]{Object: "Rollout", Child: childFields_Duration}
 
 func (ec *executionContext) _Rollout_deadline(ctx context.Context, field graphql.CollectedField, obj *model.Rollout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rollout_deadline(ctx, field)
-		},
+		&fieldInfo_Rollout_deadline,
 		func(ctx context.Context) (any, error) {
 			return obj.Deadline, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rollout_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Duration")
-}
+
+var fieldInfo_ScaleAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "ScaleAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScaleAppPayload_app(ctx, field)
-		},
+		&fieldInfo_ScaleAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ScaleAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ScaleAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ScaleAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ScaleAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_ScaleAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ScaleAppPayload_volumes = graphql.FieldInfo[*executionContext]{Object: "ScaleAppPayload", ChildObject: "PlannedVolume"}
 
 func (ec *executionContext) _ScaleAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScaleAppPayload_volumes(ctx, field)
-		},
+		&fieldInfo_ScaleAppPayload_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.PlannedVolume) graphql.Marshaler {
-			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ScaleAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ScaleAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ScaleAppPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "ScaleAppPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _ScaleAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScaleAppPayload_warnings(ctx, field)
-		},
+		&fieldInfo_ScaleAppPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ScaleAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ScaleAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_StartAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "StartAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartAppPayload_app(ctx, field)
-		},
+		&fieldInfo_StartAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_StartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "StartAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_StartAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "StartAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _StartAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_StartAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_StopAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "StopAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _StopAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StopAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StopAppPayload_app(ctx, field)
-		},
+		&fieldInfo_StopAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_StopAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "StopAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_StopAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "StopAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _StopAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StopAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StopAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_StopAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_StopAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StopAppPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -6500,6 +5302,7 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6598,6 +5401,7 @@ func (ec *executionContext) _AppChange(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6646,6 +5450,7 @@ func (ec *executionContext) _AppConnection(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6684,6 +5489,7 @@ func (ec *executionContext) _AppEdge(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6737,6 +5543,7 @@ func (ec *executionContext) _AppLogPiece(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6800,6 +5607,7 @@ func (ec *executionContext) _AppPlan(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6858,6 +5666,7 @@ func (ec *executionContext) _DeployAppPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6911,6 +5720,7 @@ func (ec *executionContext) _EditableSettings(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6959,6 +5769,7 @@ func (ec *executionContext) _LaunchOneOffPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7022,6 +5833,7 @@ func (ec *executionContext) _LogLine(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7085,6 +5897,7 @@ func (ec *executionContext) _Move(ctx context.Context, sel ast.SelectionSet, obj
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7123,6 +5936,7 @@ func (ec *executionContext) _NameMeaning(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7161,6 +5975,7 @@ func (ec *executionContext) _ParsedVariables(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7199,6 +6014,7 @@ func (ec *executionContext) _PauseRolloutPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7247,6 +6063,7 @@ func (ec *executionContext) _Placement(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7285,6 +6102,7 @@ func (ec *executionContext) _PlannedHost(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7338,6 +6156,7 @@ func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7466,6 +6285,7 @@ func (ec *executionContext) _Release(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7614,6 +6434,7 @@ func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7657,6 +6478,7 @@ func (ec *executionContext) _RemoveAppPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7705,6 +6527,7 @@ func (ec *executionContext) _Replica(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7743,6 +6566,7 @@ func (ec *executionContext) _Reservation(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7791,6 +6615,7 @@ func (ec *executionContext) _RestartAppPayload(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7829,6 +6654,7 @@ func (ec *executionContext) _ResumeRolloutPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7887,6 +6713,7 @@ func (ec *executionContext) _RollbackAppPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7930,6 +6757,7 @@ func (ec *executionContext) _Rollout(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7978,6 +6806,7 @@ func (ec *executionContext) _ScaleAppPayload(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8016,6 +6845,7 @@ func (ec *executionContext) _StartAppPayload(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8054,6 +6884,7 @@ func (ec *executionContext) _StopAppPayload(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8075,14 +6906,11 @@ func (ec *executionContext) marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 		fc.Result = &v[i]
 		return ec.marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx context.Context, sel ast.SelectionSet, v *model.App) graphql.Marshaler {
@@ -8107,14 +6935,11 @@ func (ec *executionContext) marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNAppEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNAppEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppEdge(ctx context.Context, sel ast.SelectionSet, v *model.AppEdge) graphql.Marshaler {
@@ -8160,14 +6985,11 @@ func (ec *executionContext) marshalNLogLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋm
 		fc.Result = &v[i]
 		return ec.marshalNLogLine2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLine(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx context.Context, v any) (model.LogStream, error) {
@@ -8223,14 +7045,11 @@ func (ec *executionContext) marshalNPlacement2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNPlacement2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacement(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlacementAction(ctx context.Context, v any) (model.PlacementAction, error) {
@@ -8258,14 +7077,11 @@ func (ec *executionContext) marshalNPlannedHost2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNPlannedHost2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedHost(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v model.PlannedVolume) graphql.Marshaler {
@@ -8278,14 +7094,11 @@ func (ec *executionContext) marshalNPlannedVolume2ᚕgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.PlannedVolume) graphql.Marshaler {
@@ -8294,14 +7107,11 @@ func (ec *executionContext) marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v *model.PlannedVolume) graphql.Marshaler {
@@ -8318,14 +7128,11 @@ func (ec *executionContext) marshalNRelease2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNRelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNRelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRelease(ctx context.Context, sel ast.SelectionSet, v *model.Release) graphql.Marshaler {
@@ -8482,14 +7289,11 @@ func (ec *executionContext) marshalOAppStatus2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppStatus(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalODeployAppInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDeployAppInput(ctx context.Context, v any) (*model.DeployAppInput, error) {
@@ -8557,14 +7361,11 @@ func (ec *executionContext) marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋm
 		fc.Result = &v[i]
 		return ec.marshalNMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMove(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalONameMeaning2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNameMeaning(ctx context.Context, sel ast.SelectionSet, v *model.NameMeaning) graphql.Marshaler {

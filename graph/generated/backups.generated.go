@@ -9,7 +9,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -26,349 +25,275 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_BackUpInstancePayload_job = graphql.FieldInfo[*executionContext]{Object: "BackUpInstancePayload", ChildObject: "VolumeJob"}
+
 func (ec *executionContext) _BackUpInstancePayload_job(ctx context.Context, field graphql.CollectedField, obj *BackUpInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpInstancePayload_job(ctx, field)
-		},
+		&fieldInfo_BackUpInstancePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpInstancePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackUpInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackUpInstancePayload_revision = graphql.FieldInfo[*executionContext]{Object: "BackUpInstancePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _BackUpInstancePayload_revision(ctx context.Context, field graphql.CollectedField, obj *BackUpInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpInstancePayload_revision(ctx, field)
-		},
+		&fieldInfo_BackUpInstancePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackUpInstancePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_BackUpProjectPayload_jobs = graphql.FieldInfo[*executionContext]{Object: "BackUpProjectPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _BackUpProjectPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpProjectPayload_jobs(ctx, field)
-		},
+		&fieldInfo_BackUpProjectPayload_jobs,
 		func(ctx context.Context) (any, error) {
 			return obj.Jobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
-			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpProjectPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackUpProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackUpProjectPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "BackUpProjectPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _BackUpProjectPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpProjectPayload_warnings(ctx, field)
-		},
+		&fieldInfo_BackUpProjectPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpProjectPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackUpProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackUpProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "BackUpProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _BackUpProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_BackUpProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackUpProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_BackUpVolumePayload_job = graphql.FieldInfo[*executionContext]{Object: "BackUpVolumePayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _BackUpVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *BackUpVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpVolumePayload_job(ctx, field)
-		},
+		&fieldInfo_BackUpVolumePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackUpVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackUpVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "BackUpVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _BackUpVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *BackUpVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackUpVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_BackUpVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackUpVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackUpVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Backup_at = graphql.FieldInfo[*executionContext]{Object: "Backup", Child: childFields_Time}
 
 func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.CollectedField, obj *model.Backup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Backup_at(ctx, field)
-		},
+		&fieldInfo_Backup_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Backup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Backup", field, false, false, "Time")
-}
+
+var fieldInfo_Backup_revision = graphql.FieldInfo[*executionContext]{Object: "Backup", Child: childFields_Int64}
 
 func (ec *executionContext) _Backup_revision(ctx context.Context, field graphql.CollectedField, obj *model.Backup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Backup_revision(ctx, field)
-		},
+		&fieldInfo_Backup_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Backup_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
-}
+
+var fieldInfo_Backup_size = graphql.FieldInfo[*executionContext]{Object: "Backup", Child: childFields_Int64}
 
 func (ec *executionContext) _Backup_size(ctx context.Context, field graphql.CollectedField, obj *model.Backup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Backup_size(ctx, field)
-		},
+		&fieldInfo_Backup_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Backup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
-}
+
+var fieldInfo_Backup_target = graphql.FieldInfo[*executionContext]{Object: "Backup", Child: childFields_String}
 
 func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.CollectedField, obj *model.Backup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Backup_target(ctx, field)
-		},
+		&fieldInfo_Backup_target,
 		func(ctx context.Context) (any, error) {
 			return obj.Target, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
-}
+
+var fieldInfo_BackupHook_service = graphql.FieldInfo[*executionContext]{Object: "BackupHook", Child: childFields_ID}
 
 func (ec *executionContext) _BackupHook_service(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupHook_service(ctx, field)
-		},
+		&fieldInfo_BackupHook_service,
 		func(ctx context.Context) (any, error) {
 			return obj.Service, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupHook_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "ID")
-}
+
+var fieldInfo_BackupHook_volume = graphql.FieldInfo[*executionContext]{Object: "BackupHook", Child: childFields_String}
 
 func (ec *executionContext) _BackupHook_volume(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupHook_volume(ctx, field)
-		},
+		&fieldInfo_BackupHook_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupHook_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
-}
+
+var fieldInfo_BackupHook_before = graphql.FieldInfo[*executionContext]{Object: "BackupHook", Child: childFields_String}
 
 func (ec *executionContext) _BackupHook_before(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupHook_before(ctx, field)
-		},
+		&fieldInfo_BackupHook_before,
 		func(ctx context.Context) (any, error) {
 			return obj.Before, nil
 		},
@@ -376,7 +301,7 @@ func (ec *executionContext) _BackupHook_before(ctx context.Context, field graphq
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -385,31 +310,28 @@ func (ec *executionContext) _BackupHook_before(ctx context.Context, field graphq
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupHook_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
-}
+
+var fieldInfo_BackupHook_after = graphql.FieldInfo[*executionContext]{Object: "BackupHook", Child: childFields_String}
 
 func (ec *executionContext) _BackupHook_after(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupHook_after(ctx, field)
-		},
+		&fieldInfo_BackupHook_after,
 		func(ctx context.Context) (any, error) {
 			return obj.After, nil
 		},
@@ -417,7 +339,7 @@ func (ec *executionContext) _BackupHook_after(ctx context.Context, field graphql
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -426,123 +348,108 @@ func (ec *executionContext) _BackupHook_after(ctx context.Context, field graphql
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupHook_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
-}
+
+var fieldInfo_BackupPolicy_every = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_Duration}
 
 func (ec *executionContext) _BackupPolicy_every(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_every(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_every,
 		func(ctx context.Context) (any, error) {
 			return obj.Every, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
-}
+
+var fieldInfo_BackupPolicy_keep = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_Int}
 
 func (ec *executionContext) _BackupPolicy_keep(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_keep(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_keep,
 		func(ctx context.Context) (any, error) {
 			return obj.Keep, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_keep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
-}
+
+var fieldInfo_BackupPolicy_keepDays = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_Int}
 
 func (ec *executionContext) _BackupPolicy_keepDays(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_keepDays(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_keepDays,
 		func(ctx context.Context) (any, error) {
 			return obj.KeepDays, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_keepDays(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
-}
+
+var fieldInfo_BackupPolicy_pause = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_Duration}
 
 func (ec *executionContext) _BackupPolicy_pause(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_pause(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_pause,
 		func(ctx context.Context) (any, error) {
 			return obj.Pause, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
-}
+
+var fieldInfo_BackupPolicy_before = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_String}
 
 func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_before(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_before,
 		func(ctx context.Context) (any, error) {
 			return obj.Before, nil
 		},
@@ -550,7 +457,7 @@ func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field grap
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -559,31 +466,28 @@ func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field grap
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
-}
+
+var fieldInfo_BackupPolicy_after = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_String}
 
 func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_after(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_after,
 		func(ctx context.Context) (any, error) {
 			return obj.After, nil
 		},
@@ -591,7 +495,7 @@ func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graph
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -600,4245 +504,3377 @@ func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graph
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
-}
+
+var fieldInfo_BackupPolicy_verifyEvery = graphql.FieldInfo[*executionContext]{Object: "BackupPolicy", Child: childFields_Duration}
 
 func (ec *executionContext) _BackupPolicy_verifyEvery(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupPolicy_verifyEvery(ctx, field)
-		},
+		&fieldInfo_BackupPolicy_verifyEvery,
 		func(ctx context.Context) (any, error) {
 			return obj.VerifyEvery, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupPolicy_verifyEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
-}
+
+var fieldInfo_BackupStatus_place = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_String}
 
 func (ec *executionContext) _BackupStatus_place(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_place(ctx, field)
-		},
+		&fieldInfo_BackupStatus_place,
 		func(ctx context.Context) (any, error) {
 			return obj.Place, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "String")
-}
+
+var fieldInfo_BackupStatus_activity = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_String}
 
 func (ec *executionContext) _BackupStatus_activity(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_activity(ctx, field)
-		},
+		&fieldInfo_BackupStatus_activity,
 		func(ctx context.Context) (any, error) {
 			return obj.Activity, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_activity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "String")
-}
+
+var fieldInfo_BackupStatus_server = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", ChildObject: "Backup"}
 
 func (ec *executionContext) _BackupStatus_server(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_server(ctx, field)
-		},
+		&fieldInfo_BackupStatus_server,
 		func(ctx context.Context) (any, error) {
 			return obj.Server, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Backup) graphql.Marshaler {
-			return ec.marshalOBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackup(ctx, selections, v)
-		},
+
+		ec.marshalOBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackup,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackupStatus",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Backup(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackupStatus_failure = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_String}
 
 func (ec *executionContext) _BackupStatus_failure(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_failure(ctx, field)
-		},
+		&fieldInfo_BackupStatus_failure,
 		func(ctx context.Context) (any, error) {
 			return obj.Failure, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "String")
-}
+
+var fieldInfo_BackupStatus_filesSize = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_Int64}
 
 func (ec *executionContext) _BackupStatus_filesSize(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_filesSize(ctx, field)
-		},
+		&fieldInfo_BackupStatus_filesSize,
 		func(ctx context.Context) (any, error) {
 			return obj.FilesSize, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_filesSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "Int64")
-}
+
+var fieldInfo_BackupStatus_filesSent = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_Int64}
 
 func (ec *executionContext) _BackupStatus_filesSent(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_filesSent(ctx, field)
-		},
+		&fieldInfo_BackupStatus_filesSent,
 		func(ctx context.Context) (any, error) {
 			return obj.FilesSent, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_filesSent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "Int64")
-}
+
+var fieldInfo_BackupStatus_room = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_Int64}
 
 func (ec *executionContext) _BackupStatus_room(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_room(ctx, field)
-		},
+		&fieldInfo_BackupStatus_room,
 		func(ctx context.Context) (any, error) {
 			return obj.Room, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int64) graphql.Marshaler {
-			return ec.marshalOInt642ᚖint64(ctx, selections, v)
-		},
+
+		ec.marshalOInt642ᚖint64,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_room(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "Int64")
-}
+
+var fieldInfo_BackupStatus_volumes = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", ChildObject: "VolumeCoverage"}
 
 func (ec *executionContext) _BackupStatus_volumes(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_volumes(ctx, field)
-		},
+		&fieldInfo_BackupStatus_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeCoverage) graphql.Marshaler {
-			return ec.marshalNVolumeCoverage2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeCoverageᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeCoverage2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeCoverageᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackupStatus",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeCoverage(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackupStatus_warnings = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_String}
 
 func (ec *executionContext) _BackupStatus_warnings(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_warnings(ctx, field)
-		},
+		&fieldInfo_BackupStatus_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "String")
-}
+
+var fieldInfo_BackupStatus_recovery = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", ChildObject: "ClusterRecovery"}
 
 func (ec *executionContext) _BackupStatus_recovery(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_recovery(ctx, field)
-		},
+		&fieldInfo_BackupStatus_recovery,
 		func(ctx context.Context) (any, error) {
 			return obj.Recovery, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ClusterRecovery) graphql.Marshaler {
-			return ec.marshalOClusterRecovery2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐClusterRecovery(ctx, selections, v)
-		},
+
+		ec.marshalOClusterRecovery2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐClusterRecovery,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_recovery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "BackupStatus",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ClusterRecovery(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_BackupStatus_dailyAt = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_String}
 
 func (ec *executionContext) _BackupStatus_dailyAt(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_dailyAt(ctx, field)
-		},
+		&fieldInfo_BackupStatus_dailyAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DailyAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_dailyAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "String")
-}
+
+var fieldInfo_BackupStatus_testsDownload = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_Int64}
 
 func (ec *executionContext) _BackupStatus_testsDownload(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_testsDownload(ctx, field)
-		},
+		&fieldInfo_BackupStatus_testsDownload,
 		func(ctx context.Context) (any, error) {
 			return obj.TestsDownload, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_testsDownload(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "Int64")
-}
+
+var fieldInfo_BackupStatus_lacksFiles = graphql.FieldInfo[*executionContext]{Object: "BackupStatus", Child: childFields_Boolean}
 
 func (ec *executionContext) _BackupStatus_lacksFiles(ctx context.Context, field graphql.CollectedField, obj *model.BackupStatus) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_BackupStatus_lacksFiles(ctx, field)
-		},
+		&fieldInfo_BackupStatus_lacksFiles,
 		func(ctx context.Context) (any, error) {
 			return obj.LacksFiles, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_BackupStatus_lacksFiles(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("BackupStatus", field, false, false, "Boolean")
-}
+
+var fieldInfo_CancelVolumeJobPayload_job = graphql.FieldInfo[*executionContext]{Object: "CancelVolumeJobPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _CancelVolumeJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *CancelVolumeJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelVolumeJobPayload_job(ctx, field)
-		},
+		&fieldInfo_CancelVolumeJobPayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CancelVolumeJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CancelVolumeJobPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CancelVolumeJobPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CancelVolumeJobPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CancelVolumeJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelVolumeJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelVolumeJobPayload_revision(ctx, field)
-		},
+		&fieldInfo_CancelVolumeJobPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelVolumeJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CancelVolumeJobPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CloneInstancePayload_instance = graphql.FieldInfo[*executionContext]{Object: "CloneInstancePayload", ChildObject: "Instance"}
 
 func (ec *executionContext) _CloneInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *CloneInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CloneInstancePayload_instance(ctx, field)
-		},
+		&fieldInfo_CloneInstancePayload_instance,
 		func(ctx context.Context) (any, error) {
 			return obj.Instance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Instance) graphql.Marshaler {
-			return ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance(ctx, selections, v)
-		},
+
+		ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CloneInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CloneInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Instance(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CloneInstancePayload_revision = graphql.FieldInfo[*executionContext]{Object: "CloneInstancePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CloneInstancePayload_revision(ctx context.Context, field graphql.CollectedField, obj *CloneInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CloneInstancePayload_revision(ctx, field)
-		},
+		&fieldInfo_CloneInstancePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CloneInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CloneInstancePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ClusterRecovery_phase = graphql.FieldInfo[*executionContext]{Object: "ClusterRecovery", Child: childFields_RecoveryPhase}
 
 func (ec *executionContext) _ClusterRecovery_phase(ctx context.Context, field graphql.CollectedField, obj *model.ClusterRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ClusterRecovery_phase(ctx, field)
-		},
+		&fieldInfo_ClusterRecovery_phase,
 		func(ctx context.Context) (any, error) {
 			return obj.Phase, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.RecoveryPhase) graphql.Marshaler {
-			return ec.marshalNRecoveryPhase2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPhase(ctx, selections, v)
-		},
+
+		ec.marshalNRecoveryPhase2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPhase,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ClusterRecovery_phase(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ClusterRecovery", field, false, false, "RecoveryPhase")
-}
+
+var fieldInfo_ClusterRecovery_pending = graphql.FieldInfo[*executionContext]{Object: "ClusterRecovery", Child: childFields_String}
 
 func (ec *executionContext) _ClusterRecovery_pending(ctx context.Context, field graphql.CollectedField, obj *model.ClusterRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ClusterRecovery_pending(ctx, field)
-		},
+		&fieldInfo_ClusterRecovery_pending,
 		func(ctx context.Context) (any, error) {
 			return obj.Pending, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ClusterRecovery_pending(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ClusterRecovery", field, false, false, "String")
-}
+
+var fieldInfo_ClusterRecovery_missing = graphql.FieldInfo[*executionContext]{Object: "ClusterRecovery", Child: childFields_String}
 
 func (ec *executionContext) _ClusterRecovery_missing(ctx context.Context, field graphql.CollectedField, obj *model.ClusterRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ClusterRecovery_missing(ctx, field)
-		},
+		&fieldInfo_ClusterRecovery_missing,
 		func(ctx context.Context) (any, error) {
 			return obj.Missing, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ClusterRecovery_missing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ClusterRecovery", field, false, false, "String")
-}
+
+var fieldInfo_ClusterRecovery_cautions = graphql.FieldInfo[*executionContext]{Object: "ClusterRecovery", Child: childFields_String}
 
 func (ec *executionContext) _ClusterRecovery_cautions(ctx context.Context, field graphql.CollectedField, obj *model.ClusterRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ClusterRecovery_cautions(ctx, field)
-		},
+		&fieldInfo_ClusterRecovery_cautions,
 		func(ctx context.Context) (any, error) {
 			return obj.Cautions, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ClusterRecovery_cautions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ClusterRecovery", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_name = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_name(ctx, field)
-		},
+		&fieldInfo_JobVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_backup = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_backup(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_backup(ctx, field)
-		},
+		&fieldInfo_JobVolume_backup,
 		func(ctx context.Context) (any, error) {
 			return obj.Backup, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_dataAt = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_Time}
 
 func (ec *executionContext) _JobVolume_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_dataAt(ctx, field)
-		},
+		&fieldInfo_JobVolume_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Time")
-}
+
+var fieldInfo_JobVolume_as = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_as(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_as(ctx, field)
-		},
+		&fieldInfo_JobVolume_as,
 		func(ctx context.Context) (any, error) {
 			return obj.As, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_as(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_keptAs = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_keptAs(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_keptAs(ctx, field)
-		},
+		&fieldInfo_JobVolume_keptAs,
 		func(ctx context.Context) (any, error) {
 			return obj.KeptAs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_temporary = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_temporary(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_temporary(ctx, field)
-		},
+		&fieldInfo_JobVolume_temporary,
 		func(ctx context.Context) (any, error) {
 			return obj.Temporary, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_temporary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_volumeId = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_volumeId(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_volumeId(ctx, field)
-		},
+		&fieldInfo_JobVolume_volumeId,
 		func(ctx context.Context) (any, error) {
 			return obj.VolumeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_caution = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_caution(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_caution(ctx, field)
-		},
+		&fieldInfo_JobVolume_caution,
 		func(ctx context.Context) (any, error) {
 			return obj.Caution, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_caution(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_projectVersion = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_Int}
 
 func (ec *executionContext) _JobVolume_projectVersion(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_projectVersion(ctx, field)
-		},
+		&fieldInfo_JobVolume_projectVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.ProjectVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_projectVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Int")
-}
+
+var fieldInfo_JobVolume_examine = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_examine(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_examine(ctx, field)
-		},
+		&fieldInfo_JobVolume_examine,
 		func(ctx context.Context) (any, error) {
 			return obj.Examine, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_examine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_JobVolume_keep = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_Int}
 
 func (ec *executionContext) _JobVolume_keep(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_keep(ctx, field)
-		},
+		&fieldInfo_JobVolume_keep,
 		func(ctx context.Context) (any, error) {
 			return obj.Keep, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_keep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Int")
-}
+
+var fieldInfo_JobVolume_keepDays = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_Int}
 
 func (ec *executionContext) _JobVolume_keepDays(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_keepDays(ctx, field)
-		},
+		&fieldInfo_JobVolume_keepDays,
 		func(ctx context.Context) (any, error) {
 			return obj.KeepDays, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_keepDays(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Int")
-}
+
+var fieldInfo_JobVolume_provenance = graphql.FieldInfo[*executionContext]{Object: "JobVolume", Child: childFields_String}
 
 func (ec *executionContext) _JobVolume_provenance(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobVolume_provenance(ctx, field)
-		},
+		&fieldInfo_JobVolume_provenance,
 		func(ctx context.Context) (any, error) {
 			return obj.Provenance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobVolume_provenance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
-}
+
+var fieldInfo_KeptVolume_name = graphql.FieldInfo[*executionContext]{Object: "KeptVolume", Child: childFields_String}
 
 func (ec *executionContext) _KeptVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.KeptVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeptVolume_name(ctx, field)
-		},
+		&fieldInfo_KeptVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeptVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "String")
-}
+
+var fieldInfo_KeptVolume_node = graphql.FieldInfo[*executionContext]{Object: "KeptVolume", Child: childFields_ID}
 
 func (ec *executionContext) _KeptVolume_node(ctx context.Context, field graphql.CollectedField, obj *model.KeptVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_KeptVolume_node(ctx, field)
-		},
+		&fieldInfo_KeptVolume_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_KeptVolume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "ID")
-}
+
+var fieldInfo_LeftoverBackups_id = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_ID}
 
 func (ec *executionContext) _LeftoverBackups_id(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_id(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "ID")
-}
+
+var fieldInfo_LeftoverBackups_volume = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_String}
 
 func (ec *executionContext) _LeftoverBackups_volume(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_volume(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "String")
-}
+
+var fieldInfo_LeftoverBackups_line = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_String}
 
 func (ec *executionContext) _LeftoverBackups_line(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_line(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_line,
 		func(ctx context.Context) (any, error) {
 			return obj.Line, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_line(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "String")
-}
+
+var fieldInfo_LeftoverBackups_former = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_Boolean}
 
 func (ec *executionContext) _LeftoverBackups_former(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_former(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_former,
 		func(ctx context.Context) (any, error) {
 			return obj.Former, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_former(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "Boolean")
-}
+
+var fieldInfo_LeftoverBackups_size = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_Int64}
 
 func (ec *executionContext) _LeftoverBackups_size(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_size(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "Int64")
-}
+
+var fieldInfo_LeftoverBackups_keptBecause = graphql.FieldInfo[*executionContext]{Object: "LeftoverBackups", Child: childFields_String}
 
 func (ec *executionContext) _LeftoverBackups_keptBecause(ctx context.Context, field graphql.CollectedField, obj *model.LeftoverBackups) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftoverBackups_keptBecause(ctx, field)
-		},
+		&fieldInfo_LeftoverBackups_keptBecause,
 		func(ctx context.Context) (any, error) {
 			return obj.KeptBecause, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftoverBackups_keptBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftoverBackups", field, false, false, "String")
-}
+
+var fieldInfo_NodeRecovery_node = graphql.FieldInfo[*executionContext]{Object: "NodeRecovery", Child: childFields_ID}
 
 func (ec *executionContext) _NodeRecovery_node(ctx context.Context, field graphql.CollectedField, obj *model.NodeRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NodeRecovery_node(ctx, field)
-		},
+		&fieldInfo_NodeRecovery_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NodeRecovery_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NodeRecovery", field, false, false, "ID")
-}
+
+var fieldInfo_NodeRecovery_parts = graphql.FieldInfo[*executionContext]{Object: "NodeRecovery", ChildObject: "RecoveryPart"}
 
 func (ec *executionContext) _NodeRecovery_parts(ctx context.Context, field graphql.CollectedField, obj *model.NodeRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NodeRecovery_parts(ctx, field)
-		},
+		&fieldInfo_NodeRecovery_parts,
 		func(ctx context.Context) (any, error) {
 			return obj.Parts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.RecoveryPart) graphql.Marshaler {
-			return ec.marshalNRecoveryPart2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPartᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRecoveryPart2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPartᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NodeRecovery_parts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "NodeRecovery",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RecoveryPart(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_NodeRecovery_leftBehind = graphql.FieldInfo[*executionContext]{Object: "NodeRecovery", Child: childFields_String}
 
 func (ec *executionContext) _NodeRecovery_leftBehind(ctx context.Context, field graphql.CollectedField, obj *model.NodeRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NodeRecovery_leftBehind(ctx, field)
-		},
+		&fieldInfo_NodeRecovery_leftBehind,
 		func(ctx context.Context) (any, error) {
 			return obj.LeftBehind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NodeRecovery_leftBehind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NodeRecovery", field, false, false, "String")
-}
+
+var fieldInfo_NodeRecovery_warnings = graphql.FieldInfo[*executionContext]{Object: "NodeRecovery", ChildObject: "Warning"}
 
 func (ec *executionContext) _NodeRecovery_warnings(ctx context.Context, field graphql.CollectedField, obj *model.NodeRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NodeRecovery_warnings(ctx, field)
-		},
+		&fieldInfo_NodeRecovery_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NodeRecovery_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "NodeRecovery",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_NodeRecovery_removalCommands = graphql.FieldInfo[*executionContext]{Object: "NodeRecovery", Child: childFields_String}
 
 func (ec *executionContext) _NodeRecovery_removalCommands(ctx context.Context, field graphql.CollectedField, obj *model.NodeRecovery) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NodeRecovery_removalCommands(ctx, field)
-		},
+		&fieldInfo_NodeRecovery_removalCommands,
 		func(ctx context.Context) (any, error) {
 			return obj.RemovalCommands, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NodeRecovery_removalCommands(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NodeRecovery", field, false, false, "String")
-}
+
+var fieldInfo_PruneBackupsPayload_backups = graphql.FieldInfo[*executionContext]{Object: "PruneBackupsPayload", ChildObject: "LeftoverBackups"}
 
 func (ec *executionContext) _PruneBackupsPayload_backups(ctx context.Context, field graphql.CollectedField, obj *PruneBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PruneBackupsPayload_backups(ctx, field)
-		},
+		&fieldInfo_PruneBackupsPayload_backups,
 		func(ctx context.Context) (any, error) {
 			return obj.Backups, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.LeftoverBackups) graphql.Marshaler {
-			return ec.marshalNLeftoverBackups2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftoverBackupsᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNLeftoverBackups2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftoverBackupsᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PruneBackupsPayload_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PruneBackupsPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LeftoverBackups(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PruneBackupsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "PruneBackupsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _PruneBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *PruneBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PruneBackupsPayload_revision(ctx, field)
-		},
+		&fieldInfo_PruneBackupsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PruneBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PruneBackupsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RecoverAppPayload_app = graphql.FieldInfo[*executionContext]{Object: "RecoverAppPayload", ChildObject: "App"}
 
 func (ec *executionContext) _RecoverAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverAppPayload_app(ctx, field)
-		},
+		&fieldInfo_RecoverAppPayload_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverAppPayload_jobs = graphql.FieldInfo[*executionContext]{Object: "RecoverAppPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _RecoverAppPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverAppPayload_jobs(ctx, field)
-		},
+		&fieldInfo_RecoverAppPayload_jobs,
 		func(ctx context.Context) (any, error) {
 			return obj.Jobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
-			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverAppPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverAppPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RecoverAppPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RecoverAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverAppPayload_warnings(ctx, field)
-		},
+		&fieldInfo_RecoverAppPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverAppPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverAppPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RecoverAppPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
-		},
+		&fieldInfo_RecoverAppPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoverAppPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RecoverInstancePayload_instance = graphql.FieldInfo[*executionContext]{Object: "RecoverInstancePayload", ChildObject: "Instance"}
 
 func (ec *executionContext) _RecoverInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *RecoverInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverInstancePayload_instance(ctx, field)
-		},
+		&fieldInfo_RecoverInstancePayload_instance,
 		func(ctx context.Context) (any, error) {
 			return obj.Instance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Instance) graphql.Marshaler {
-			return ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance(ctx, selections, v)
-		},
+
+		ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Instance(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverInstancePayload_job = graphql.FieldInfo[*executionContext]{Object: "RecoverInstancePayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _RecoverInstancePayload_job(ctx context.Context, field graphql.CollectedField, obj *RecoverInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverInstancePayload_job(ctx, field)
-		},
+		&fieldInfo_RecoverInstancePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverInstancePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverInstancePayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RecoverInstancePayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RecoverInstancePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RecoverInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverInstancePayload_warnings(ctx, field)
-		},
+		&fieldInfo_RecoverInstancePayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverInstancePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverInstancePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RecoverInstancePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RecoverInstancePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverInstancePayload_revision(ctx, field)
-		},
+		&fieldInfo_RecoverInstancePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoverInstancePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RecoverNodePayload_recovery = graphql.FieldInfo[*executionContext]{Object: "RecoverNodePayload", ChildObject: "NodeRecovery"}
 
 func (ec *executionContext) _RecoverNodePayload_recovery(ctx context.Context, field graphql.CollectedField, obj *RecoverNodePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverNodePayload_recovery(ctx, field)
-		},
+		&fieldInfo_RecoverNodePayload_recovery,
 		func(ctx context.Context) (any, error) {
 			return obj.Recovery, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.NodeRecovery) graphql.Marshaler {
-			return ec.marshalONodeRecovery2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeRecovery(ctx, selections, v)
-		},
+
+		ec.marshalONodeRecovery2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeRecovery,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverNodePayload_recovery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverNodePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_NodeRecovery(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverNodePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RecoverNodePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RecoverNodePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverNodePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverNodePayload_revision(ctx, field)
-		},
+		&fieldInfo_RecoverNodePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoverNodePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RecoverProjectPayload_apps = graphql.FieldInfo[*executionContext]{Object: "RecoverProjectPayload", ChildObject: "App"}
 
 func (ec *executionContext) _RecoverProjectPayload_apps(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverProjectPayload_apps(ctx, field)
-		},
+		&fieldInfo_RecoverProjectPayload_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.App) graphql.Marshaler {
-			return ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverProjectPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverProjectPayload_jobs = graphql.FieldInfo[*executionContext]{Object: "RecoverProjectPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _RecoverProjectPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverProjectPayload_jobs(ctx, field)
-		},
+		&fieldInfo_RecoverProjectPayload_jobs,
 		func(ctx context.Context) (any, error) {
 			return obj.Jobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
-			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverProjectPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverProjectPayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RecoverProjectPayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RecoverProjectPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverProjectPayload_warnings(ctx, field)
-		},
+		&fieldInfo_RecoverProjectPayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverProjectPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoverProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoverProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RecoverProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RecoverProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoverProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_RecoverProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoverProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoverProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RecoveredVolume_name = graphql.FieldInfo[*executionContext]{Object: "RecoveredVolume", Child: childFields_String}
 
 func (ec *executionContext) _RecoveredVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.RecoveredVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveredVolume_name(ctx, field)
-		},
+		&fieldInfo_RecoveredVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveredVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveredVolume", field, false, false, "String")
-}
+
+var fieldInfo_RecoveredVolume_backupAt = graphql.FieldInfo[*executionContext]{Object: "RecoveredVolume", Child: childFields_Time}
 
 func (ec *executionContext) _RecoveredVolume_backupAt(ctx context.Context, field graphql.CollectedField, obj *model.RecoveredVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveredVolume_backupAt(ctx, field)
-		},
+		&fieldInfo_RecoveredVolume_backupAt,
 		func(ctx context.Context) (any, error) {
 			return obj.BackupAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveredVolume_backupAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveredVolume", field, false, false, "Time")
-}
+
+var fieldInfo_RecoveredVolume_to = graphql.FieldInfo[*executionContext]{Object: "RecoveredVolume", Child: childFields_ID}
 
 func (ec *executionContext) _RecoveredVolume_to(ctx context.Context, field graphql.CollectedField, obj *model.RecoveredVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveredVolume_to(ctx, field)
-		},
+		&fieldInfo_RecoveredVolume_to,
 		func(ctx context.Context) (any, error) {
 			return obj.To, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveredVolume_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveredVolume", field, false, false, "ID")
-}
+
+var fieldInfo_RecoveryPart_name = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", Child: childFields_String}
 
 func (ec *executionContext) _RecoveryPart_name(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_name(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveryPart", field, false, false, "String")
-}
+
+var fieldInfo_RecoveryPart_instanceId = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", Child: childFields_ID}
 
 func (ec *executionContext) _RecoveryPart_instanceId(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_instanceId(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_instanceId,
 		func(ctx context.Context) (any, error) {
 			return obj.InstanceID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.InstanceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveryPart", field, false, false, "ID")
-}
+
+var fieldInfo_RecoveryPart_volumes = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", ChildObject: "RecoveredVolume"}
 
 func (ec *executionContext) _RecoveryPart_volumes(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_volumes(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.RecoveredVolume) graphql.Marshaler {
-			return ec.marshalNRecoveredVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveredVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRecoveredVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveredVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RecoveryPart",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RecoveredVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RecoveryPart_obstacle = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", Child: childFields_String}
 
 func (ec *executionContext) _RecoveryPart_obstacle(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_obstacle(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_obstacle,
 		func(ctx context.Context) (any, error) {
 			return obj.Obstacle, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_obstacle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveryPart", field, false, false, "String")
-}
+
+var fieldInfo_RecoveryPart_appIds = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", Child: childFields_ID}
 
 func (ec *executionContext) _RecoveryPart_appIds(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_appIds(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_appIds,
 		func(ctx context.Context) (any, error) {
 			return obj.AppIDs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.AppID) graphql.Marshaler {
-			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerIDᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerIDᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_appIds(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveryPart", field, false, false, "ID")
-}
+
+var fieldInfo_RecoveryPart_jobIds = graphql.FieldInfo[*executionContext]{Object: "RecoveryPart", Child: childFields_ID}
 
 func (ec *executionContext) _RecoveryPart_jobIds(ctx context.Context, field graphql.CollectedField, obj *model.RecoveryPart) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RecoveryPart_jobIds(ctx, field)
-		},
+		&fieldInfo_RecoveryPart_jobIds,
 		func(ctx context.Context) (any, error) {
 			return obj.JobIDs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNID2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNID2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RecoveryPart_jobIds(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RecoveryPart", field, false, false, "ID")
-}
+
+var fieldInfo_RestoreInstancePayload_job = graphql.FieldInfo[*executionContext]{Object: "RestoreInstancePayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _RestoreInstancePayload_job(ctx context.Context, field graphql.CollectedField, obj *RestoreInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreInstancePayload_job(ctx, field)
-		},
+		&fieldInfo_RestoreInstancePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreInstancePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestoreInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestoreInstancePayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RestoreInstancePayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RestoreInstancePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RestoreInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreInstancePayload_warnings(ctx, field)
-		},
+		&fieldInfo_RestoreInstancePayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreInstancePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestoreInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestoreInstancePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RestoreInstancePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RestoreInstancePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestoreInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreInstancePayload_revision(ctx, field)
-		},
+		&fieldInfo_RestoreInstancePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RestoreInstancePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RestoreVolumePayload_job = graphql.FieldInfo[*executionContext]{Object: "RestoreVolumePayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _RestoreVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *RestoreVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreVolumePayload_job(ctx, field)
-		},
+		&fieldInfo_RestoreVolumePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestoreVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RestoreVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RestoreVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RestoreVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestoreVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_RestoreVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RestoreVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RestoreVolumePayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RestoreVolumePayload", ChildObject: "Warning"}
 
 func (ec *executionContext) _RestoreVolumePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RestoreVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestoreVolumePayload_warnings(ctx, field)
-		},
+		&fieldInfo_RestoreVolumePayload_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestoreVolumePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RestoreVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RetryRecoveryPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RetryRecoveryPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RetryRecoveryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RetryRecoveryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RetryRecoveryPayload_revision(ctx, field)
-		},
+		&fieldInfo_RetryRecoveryPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RetryRecoveryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RetryRecoveryPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RevealVolumeBackupKeyPayload_key = graphql.FieldInfo[*executionContext]{Object: "RevealVolumeBackupKeyPayload", Child: childFields_String}
 
 func (ec *executionContext) _RevealVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *RevealVolumeBackupKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevealVolumeBackupKeyPayload_key(ctx, field)
-		},
+		&fieldInfo_RevealVolumeBackupKeyPayload_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOString2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "String")
-}
+
+var fieldInfo_RevealVolumeBackupKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RevealVolumeBackupKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RevealVolumeBackupKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RevealVolumeBackupKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RevealVolumeBackupKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_RevealVolumeBackupKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ScanVolumeBackupsPayload_job = graphql.FieldInfo[*executionContext]{Object: "ScanVolumeBackupsPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _ScanVolumeBackupsPayload_job(ctx context.Context, field graphql.CollectedField, obj *ScanVolumeBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScanVolumeBackupsPayload_job(ctx, field)
-		},
+		&fieldInfo_ScanVolumeBackupsPayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ScanVolumeBackupsPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ScanVolumeBackupsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ScanVolumeBackupsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ScanVolumeBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScanVolumeBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScanVolumeBackupsPayload_revision(ctx, field)
-		},
+		&fieldInfo_ScanVolumeBackupsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ScanVolumeBackupsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ScheduleVolumeBackupsPayload_record = graphql.FieldInfo[*executionContext]{Object: "ScheduleVolumeBackupsPayload", ChildObject: "VolumeRecord"}
 
 func (ec *executionContext) _ScheduleVolumeBackupsPayload_record(ctx context.Context, field graphql.CollectedField, obj *ScheduleVolumeBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScheduleVolumeBackupsPayload_record(ctx, field)
-		},
+		&fieldInfo_ScheduleVolumeBackupsPayload_record,
 		func(ctx context.Context) (any, error) {
 			return obj.Record, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeRecord) graphql.Marshaler {
-			return ec.marshalOVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ScheduleVolumeBackupsPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecord(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ScheduleVolumeBackupsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ScheduleVolumeBackupsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScheduleVolumeBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
-		},
+		&fieldInfo_ScheduleVolumeBackupsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_SetUpBackupsPayload_key = graphql.FieldInfo[*executionContext]{Object: "SetUpBackupsPayload", Child: childFields_String}
 
 func (ec *executionContext) _SetUpBackupsPayload_key(ctx context.Context, field graphql.CollectedField, obj *SetUpBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetUpBackupsPayload_key(ctx, field)
-		},
+		&fieldInfo_SetUpBackupsPayload_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOString2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetUpBackupsPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetUpBackupsPayload", field, false, false, "String")
-}
+
+var fieldInfo_SetUpBackupsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetUpBackupsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetUpBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetUpBackupsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetUpBackupsPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetUpBackupsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetUpBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetUpBackupsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_SetVolumeBackupKeyPayload_key = graphql.FieldInfo[*executionContext]{Object: "SetVolumeBackupKeyPayload", Child: childFields_String}
 
 func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetVolumeBackupKeyPayload_key(ctx, field)
-		},
+		&fieldInfo_SetVolumeBackupKeyPayload_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOString2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "String")
-}
+
+var fieldInfo_SetVolumeBackupKeyPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetVolumeBackupKeyPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetVolumeBackupKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetVolumeBackupKeyPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetVolumeBackupKeyPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_SetVolumeBackupTargetPayload_target = graphql.FieldInfo[*executionContext]{Object: "SetVolumeBackupTargetPayload", ChildObject: "VolumeBackupTarget"}
 
 func (ec *executionContext) _SetVolumeBackupTargetPayload_target(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetVolumeBackupTargetPayload_target(ctx, field)
-		},
+		&fieldInfo_SetVolumeBackupTargetPayload_target,
 		func(ctx context.Context) (any, error) {
 			return obj.Target, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeBackupTarget) graphql.Marshaler {
-			return ec.marshalOVolumeBackupTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupTarget(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeBackupTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupTarget,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetVolumeBackupTargetPayload_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SetVolumeBackupTargetPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeBackupTarget(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SetVolumeBackupTargetPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetVolumeBackupTargetPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetVolumeBackupTargetPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupTargetPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetVolumeBackupTargetPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetVolumeBackupTargetPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetVolumeBackupTargetPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetVolumeBackupTargetPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Verification_restorable = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_Boolean}
 
 func (ec *executionContext) _Verification_restorable(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_restorable(ctx, field)
-		},
+		&fieldInfo_Verification_restorable,
 		func(ctx context.Context) (any, error) {
 			return obj.Restorable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_restorable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
-}
+
+var fieldInfo_Verification_checked = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_Boolean}
 
 func (ec *executionContext) _Verification_checked(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_checked(ctx, field)
-		},
+		&fieldInfo_Verification_checked,
 		func(ctx context.Context) (any, error) {
 			return obj.Checked, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_checked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
-}
+
+var fieldInfo_Verification_backup = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_String}
 
 func (ec *executionContext) _Verification_backup(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_backup(ctx, field)
-		},
+		&fieldInfo_Verification_backup,
 		func(ctx context.Context) (any, error) {
 			return obj.Backup, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
-}
+
+var fieldInfo_Verification_dataAt = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_Time}
 
 func (ec *executionContext) _Verification_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_dataAt(ctx, field)
-		},
+		&fieldInfo_Verification_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
-}
+
+var fieldInfo_Verification_at = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_Time}
 
 func (ec *executionContext) _Verification_at(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_at(ctx, field)
-		},
+		&fieldInfo_Verification_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
-}
+
+var fieldInfo_Verification_took = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_Duration}
 
 func (ec *executionContext) _Verification_took(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_took(ctx, field)
-		},
+		&fieldInfo_Verification_took,
 		func(ctx context.Context) (any, error) {
 			return obj.Took, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_took(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "Duration")
-}
+
+var fieldInfo_Verification_reason = graphql.FieldInfo[*executionContext]{Object: "Verification", Child: childFields_String}
 
 func (ec *executionContext) _Verification_reason(ctx context.Context, field graphql.CollectedField, obj *model.Verification) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Verification_reason(ctx, field)
-		},
+		&fieldInfo_Verification_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Verification_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
-}
+
+var fieldInfo_VerifyVolumeBackupPayload_job = graphql.FieldInfo[*executionContext]{Object: "VerifyVolumeBackupPayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _VerifyVolumeBackupPayload_job(ctx context.Context, field graphql.CollectedField, obj *VerifyVolumeBackupPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VerifyVolumeBackupPayload_job(ctx, field)
-		},
+		&fieldInfo_VerifyVolumeBackupPayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VerifyVolumeBackupPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VerifyVolumeBackupPayload_revision = graphql.FieldInfo[*executionContext]{Object: "VerifyVolumeBackupPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _VerifyVolumeBackupPayload_revision(ctx context.Context, field graphql.CollectedField, obj *VerifyVolumeBackupPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VerifyVolumeBackupPayload_revision(ctx, field)
-		},
+		&fieldInfo_VerifyVolumeBackupPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VerifyVolumeBackupPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_VolumeBackup_id = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackup_id(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_id(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackup_at = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeBackup_at(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_at(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeBackup_size = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Int64}
 
 func (ec *executionContext) _VolumeBackup_size(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_size(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int64")
-}
+
+var fieldInfo_VolumeBackup_volumeId = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackup_volumeId(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_volumeId(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_volumeId,
 		func(ctx context.Context) (any, error) {
 			return obj.VolumeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackup_line = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackup_line(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_line(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_line,
 		func(ctx context.Context) (any, error) {
 			return obj.Line, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_line(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackup_foreign = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackup_foreign(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_foreign(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_foreign,
 		func(ctx context.Context) (any, error) {
 			return obj.Foreign, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_foreign(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackup_former = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackup_former(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_former(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_former,
 		func(ctx context.Context) (any, error) {
 			return obj.Former, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_former(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackup_projectVersion = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Int}
 
 func (ec *executionContext) _VolumeBackup_projectVersion(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_projectVersion(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_projectVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.ProjectVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_projectVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int")
-}
+
+var fieldInfo_VolumeBackup_unpaused = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackup_unpaused(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_unpaused(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_unpaused,
 		func(ctx context.Context) (any, error) {
 			return obj.Unpaused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_unpaused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackup_uploadedInPause = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackup_uploadedInPause(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_uploadedInPause(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_uploadedInPause,
 		func(ctx context.Context) (any, error) {
 			return obj.UploadedInPause, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_uploadedInPause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackup_damaged = graphql.FieldInfo[*executionContext]{Object: "VolumeBackup", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackup_damaged(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackup_damaged(ctx, field)
-		},
+		&fieldInfo_VolumeBackup_damaged,
 		func(ctx context.Context) (any, error) {
 			return obj.Damaged, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackup_damaged(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackupLine_id = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackupLine_id(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_id(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackupLine_cluster = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackupLine_cluster(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_cluster(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_cluster,
 		func(ctx context.Context) (any, error) {
 			return obj.Cluster, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackupLine_own = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackupLine_own(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_own(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_own,
 		func(ctx context.Context) (any, error) {
 			return obj.Own, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_own(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackupLine_ancestor = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackupLine_ancestor(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_ancestor(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_ancestor,
 		func(ctx context.Context) (any, error) {
 			return obj.Ancestor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_ancestor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackupLine_directory = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackupLine_directory(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_directory(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_directory,
 		func(ctx context.Context) (any, error) {
 			return obj.Directory, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_directory(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackupLine_writtenAt = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeBackupLine_writtenAt(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_writtenAt(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_writtenAt,
 		func(ctx context.Context) (any, error) {
 			return obj.WrittenAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_writtenAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeBackupLine_volumes = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupLine", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackupLine_volumes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupLine) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupLine_volumes(ctx, field)
-		},
+		&fieldInfo_VolumeBackupLine_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupLine_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupLine", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackupPlace_lines = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupPlace", ChildObject: "VolumeBackupLine"}
 
 func (ec *executionContext) _VolumeBackupPlace_lines(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupPlace) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupPlace_lines(ctx, field)
-		},
+		&fieldInfo_VolumeBackupPlace_lines,
 		func(ctx context.Context) (any, error) {
 			return obj.Lines, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeBackupLine) graphql.Marshaler {
-			return ec.marshalNVolumeBackupLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupLineᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeBackupLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupLineᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupPlace_lines(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeBackupPlace",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeBackupLine(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeBackupTarget_place = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupTarget", Child: childFields_String}
 
 func (ec *executionContext) _VolumeBackupTarget_place(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupTarget_place(ctx, field)
-		},
+		&fieldInfo_VolumeBackupTarget_place,
 		func(ctx context.Context) (any, error) {
 			return obj.Place, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupTarget_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupTarget", field, false, false, "String")
-}
+
+var fieldInfo_VolumeBackupTarget_byFlag = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupTarget", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackupTarget_byFlag(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupTarget_byFlag(ctx, field)
-		},
+		&fieldInfo_VolumeBackupTarget_byFlag,
 		func(ctx context.Context) (any, error) {
 			return obj.ByFlag, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupTarget_byFlag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupTarget", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackupTarget_hasCredentials = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupTarget", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackupTarget_hasCredentials(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupTarget_hasCredentials(ctx, field)
-		},
+		&fieldInfo_VolumeBackupTarget_hasCredentials,
 		func(ctx context.Context) (any, error) {
 			return obj.HasCredentials, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupTarget_hasCredentials(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupTarget", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeBackupTarget_hasKey = graphql.FieldInfo[*executionContext]{Object: "VolumeBackupTarget", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeBackupTarget_hasKey(ctx context.Context, field graphql.CollectedField, obj *model.VolumeBackupTarget) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeBackupTarget_hasKey(ctx, field)
-		},
+		&fieldInfo_VolumeBackupTarget_hasKey,
 		func(ctx context.Context) (any, error) {
 			return obj.HasKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeBackupTarget_hasKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeBackupTarget", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeCoverage_name = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_String}
 
 func (ec *executionContext) _VolumeCoverage_name(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_name(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "String")
-}
+
+var fieldInfo_VolumeCoverage_scheduled = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeCoverage_scheduled(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_scheduled(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_scheduled,
 		func(ctx context.Context) (any, error) {
 			return obj.Scheduled, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_scheduled(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "Boolean")
-}
+
+var fieldInfo_VolumeCoverage_at = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeCoverage_at(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_at(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeCoverage_size = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_Int64}
 
 func (ec *executionContext) _VolumeCoverage_size(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_size(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "Int64")
-}
+
+var fieldInfo_VolumeCoverage_paused = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_Duration}
 
 func (ec *executionContext) _VolumeCoverage_paused(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_paused(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_paused,
 		func(ctx context.Context) (any, error) {
 			return obj.Paused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "Duration")
-}
+
+var fieldInfo_VolumeCoverage_failure = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_String}
 
 func (ec *executionContext) _VolumeCoverage_failure(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_failure(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_failure,
 		func(ctx context.Context) (any, error) {
 			return obj.Failure, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "String")
-}
+
+var fieldInfo_VolumeCoverage_caution = graphql.FieldInfo[*executionContext]{Object: "VolumeCoverage", Child: childFields_String}
 
 func (ec *executionContext) _VolumeCoverage_caution(ctx context.Context, field graphql.CollectedField, obj *model.VolumeCoverage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeCoverage_caution(ctx, field)
-		},
+		&fieldInfo_VolumeCoverage_caution,
 		func(ctx context.Context) (any, error) {
 			return obj.Caution, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeCoverage_caution(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeCoverage", field, false, false, "String")
-}
+
+var fieldInfo_VolumeJob_id = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_ID}
 
 func (ec *executionContext) _VolumeJob_id(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_id(ctx, field)
-		},
+		&fieldInfo_VolumeJob_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
-}
+
+var fieldInfo_VolumeJob_kind = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_VolumeJobKind}
 
 func (ec *executionContext) _VolumeJob_kind(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_kind(ctx, field)
-		},
+		&fieldInfo_VolumeJob_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeJobKind) graphql.Marshaler {
-			return ec.marshalNVolumeJobKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobKind(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJobKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobKind")
-}
+
+var fieldInfo_VolumeJob_status = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_VolumeJobStatus}
 
 func (ec *executionContext) _VolumeJob_status(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_status(ctx, field)
-		},
+		&fieldInfo_VolumeJob_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeJobStatus) graphql.Marshaler {
-			return ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobStatus")
-}
+
+var fieldInfo_VolumeJob_statusReason = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_String}
 
 func (ec *executionContext) _VolumeJob_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_statusReason(ctx, field)
-		},
+		&fieldInfo_VolumeJob_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "String")
-}
+
+var fieldInfo_VolumeJob_reasonCode = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_ReasonCode}
 
 func (ec *executionContext) _VolumeJob_reasonCode(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_reasonCode(ctx, field)
-		},
+		&fieldInfo_VolumeJob_reasonCode,
 		func(ctx context.Context) (any, error) {
 			return obj.ReasonCode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ReasonCode) graphql.Marshaler {
-			return ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode(ctx, selections, v)
-		},
+
+		ec.marshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_reasonCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ReasonCode")
-}
+
+var fieldInfo_VolumeJob_node = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_ID}
 
 func (ec *executionContext) _VolumeJob_node(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_node(ctx, field)
-		},
+		&fieldInfo_VolumeJob_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
-}
+
+var fieldInfo_VolumeJob_appId = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_ID}
 
 func (ec *executionContext) _VolumeJob_appId(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_appId(ctx, field)
-		},
+		&fieldInfo_VolumeJob_appId,
 		func(ctx context.Context) (any, error) {
 			return obj.AppID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
-}
+
+var fieldInfo_VolumeJob_volumes = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", ChildObject: "JobVolume"}
 
 func (ec *executionContext) _VolumeJob_volumes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_volumes(ctx, field)
-		},
+		&fieldInfo_VolumeJob_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.JobVolume) graphql.Marshaler {
-			return ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeJob",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeJob_paused = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_Duration}
 
 func (ec *executionContext) _VolumeJob_paused(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_paused(ctx, field)
-		},
+		&fieldInfo_VolumeJob_paused,
 		func(ctx context.Context) (any, error) {
 			return obj.Paused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Duration")
-}
+
+var fieldInfo_VolumeJob_createdAt = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeJob_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_createdAt(ctx, field)
-		},
+		&fieldInfo_VolumeJob_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeJob_startedAt = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeJob_startedAt(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_startedAt(ctx, field)
-		},
+		&fieldInfo_VolumeJob_startedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.StartedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeJob_endedAt = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeJob_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_endedAt(ctx, field)
-		},
+		&fieldInfo_VolumeJob_endedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.EndedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeJob_revision = graphql.FieldInfo[*executionContext]{Object: "VolumeJob", Child: childFields_Int64}
 
 func (ec *executionContext) _VolumeJob_revision(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJob_revision(ctx, field)
-		},
+		&fieldInfo_VolumeJob_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJob_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Int64")
-}
+
+var fieldInfo_VolumeJobConnection_edges = graphql.FieldInfo[*executionContext]{Object: "VolumeJobConnection", ChildObject: "VolumeJobEdge"}
 
 func (ec *executionContext) _VolumeJobConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobConnection_edges(ctx, field)
-		},
+		&fieldInfo_VolumeJobConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJobEdge) graphql.Marshaler {
-			return ec.marshalNVolumeJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeJobConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJobEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeJobConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "VolumeJobConnection", ChildObject: "VolumeJob", IsMethod: true}
 
 func (ec *executionContext) _VolumeJobConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobConnection_nodes(ctx, field)
-		},
+		&fieldInfo_VolumeJobConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
-			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeJobConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeJobConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "VolumeJobConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _VolumeJobConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_VolumeJobConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeJobConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeJobConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "VolumeJobConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _VolumeJobConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_VolumeJobConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJobConnection", field, true, false, "Int")
-}
+
+var fieldInfo_VolumeJobEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "VolumeJobEdge", Child: childFields_String}
 
 func (ec *executionContext) _VolumeJobEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobEdge_cursor(ctx, field)
-		},
+		&fieldInfo_VolumeJobEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeJobEdge", field, false, false, "String")
-}
+
+var fieldInfo_VolumeJobEdge_node = graphql.FieldInfo[*executionContext]{Object: "VolumeJobEdge", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _VolumeJobEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJobEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeJobEdge_node(ctx, field)
-		},
+		&fieldInfo_VolumeJobEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeJobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeJobEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecord_name = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecord_name(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_name(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecord_app = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecord_app(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_app(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecord_every = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_Duration}
 
 func (ec *executionContext) _VolumeRecord_every(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_every(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_every,
 		func(ctx context.Context) (any, error) {
 			return obj.Every, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
-}
+
+var fieldInfo_VolumeRecord_backups = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", ChildObject: "VolumeBackup"}
 
 func (ec *executionContext) _VolumeRecord_backups(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_backups(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_backups,
 		func(ctx context.Context) (any, error) {
 			return obj.Backups, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeBackup) graphql.Marshaler {
-			return ec.marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecord",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeBackup(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecord_attemptedAt = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_Time}
 
 func (ec *executionContext) _VolumeRecord_attemptedAt(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_attemptedAt(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_attemptedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.AttemptedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_attemptedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Time")
-}
+
+var fieldInfo_VolumeRecord_failure = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecord_failure(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_failure(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_failure,
 		func(ctx context.Context) (any, error) {
 			return obj.Failure, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecord_verification = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", ChildObject: "Verification"}
 
 func (ec *executionContext) _VolumeRecord_verification(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_verification(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_verification,
 		func(ctx context.Context) (any, error) {
 			return obj.Verification, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Verification) graphql.Marshaler {
-			return ec.marshalOVerification2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVerification(ctx, selections, v)
-		},
+
+		ec.marshalOVerification2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVerification,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_verification(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecord",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Verification(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecord_kept = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", ChildObject: "KeptVolume"}
 
 func (ec *executionContext) _VolumeRecord_kept(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_kept(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_kept,
 		func(ctx context.Context) (any, error) {
 			return obj.Kept, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.KeptVolume) graphql.Marshaler {
-			return ec.marshalNKeptVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeptVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNKeptVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeptVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecord",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_KeptVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecord_revision = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_Int64}
 
 func (ec *executionContext) _VolumeRecord_revision(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_revision(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Int64")
-}
+
+var fieldInfo_VolumeRecord_volumeId = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecord_volumeId(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_volumeId(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_volumeId,
 		func(ctx context.Context) (any, error) {
 			return obj.VolumeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecord_owner = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecord_owner(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_owner(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_owner,
 		func(ctx context.Context) (any, error) {
 			return obj.Owner, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecord_paused = graphql.FieldInfo[*executionContext]{Object: "VolumeRecord", Child: childFields_Duration}
 
 func (ec *executionContext) _VolumeRecord_paused(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecord_paused(ctx, field)
-		},
+		&fieldInfo_VolumeRecord_paused,
 		func(ctx context.Context) (any, error) {
 			return obj.Paused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecord_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
-}
+
+var fieldInfo_VolumeRecordConnection_edges = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordConnection", ChildObject: "VolumeRecordEdge"}
 
 func (ec *executionContext) _VolumeRecordConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordConnection_edges(ctx, field)
-		},
+		&fieldInfo_VolumeRecordConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeRecordEdge) graphql.Marshaler {
-			return ec.marshalNVolumeRecordEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeRecordEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecordConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecordConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecordEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecordConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordConnection", ChildObject: "VolumeRecord", IsMethod: true}
 
 func (ec *executionContext) _VolumeRecordConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordConnection_nodes(ctx, field)
-		},
+		&fieldInfo_VolumeRecordConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeRecord) graphql.Marshaler {
-			return ec.marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecordConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecordConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecord(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecordConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _VolumeRecordConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_VolumeRecordConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecordConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecordConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeRecordConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _VolumeRecordConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_VolumeRecordConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecordConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecordConnection", field, true, false, "Int")
-}
+
+var fieldInfo_VolumeRecordEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordEdge", Child: childFields_String}
 
 func (ec *executionContext) _VolumeRecordEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordEdge_cursor(ctx, field)
-		},
+		&fieldInfo_VolumeRecordEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeRecordEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeRecordEdge", field, false, false, "String")
-}
+
+var fieldInfo_VolumeRecordEdge_node = graphql.FieldInfo[*executionContext]{Object: "VolumeRecordEdge", ChildObject: "VolumeRecord"}
 
 func (ec *executionContext) _VolumeRecordEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecordEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeRecordEdge_node(ctx, field)
-		},
+		&fieldInfo_VolumeRecordEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeRecord) graphql.Marshaler {
-			return ec.marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_VolumeRecordEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeRecordEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecord(ctx, field)
-		},
-	}
-	return fc, nil
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -6016,6 +5052,7 @@ func (ec *executionContext) _BackUpInstancePayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6059,6 +5096,7 @@ func (ec *executionContext) _BackUpProjectPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6097,6 +5135,7 @@ func (ec *executionContext) _BackUpVolumePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6145,6 +5184,7 @@ func (ec *executionContext) _Backup(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6193,6 +5233,7 @@ func (ec *executionContext) _BackupHook(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6256,6 +5297,7 @@ func (ec *executionContext) _BackupPolicy(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6349,6 +5391,7 @@ func (ec *executionContext) _BackupStatus(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6387,6 +5430,7 @@ func (ec *executionContext) _CancelVolumeJobPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6425,6 +5469,7 @@ func (ec *executionContext) _CloneInstancePayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6473,6 +5518,7 @@ func (ec *executionContext) _ClusterRecovery(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6566,6 +5612,7 @@ func (ec *executionContext) _JobVolume(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6604,6 +5651,7 @@ func (ec *executionContext) _KeptVolume(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6662,6 +5710,7 @@ func (ec *executionContext) _LeftoverBackups(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6715,6 +5764,7 @@ func (ec *executionContext) _NodeRecovery(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6753,6 +5803,7 @@ func (ec *executionContext) _PruneBackupsPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6801,6 +5852,7 @@ func (ec *executionContext) _RecoverAppPayload(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6849,6 +5901,7 @@ func (ec *executionContext) _RecoverInstancePayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6887,6 +5940,7 @@ func (ec *executionContext) _RecoverNodePayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6935,6 +5989,7 @@ func (ec *executionContext) _RecoverProjectPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6978,6 +6033,7 @@ func (ec *executionContext) _RecoveredVolume(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7036,6 +6092,7 @@ func (ec *executionContext) _RecoveryPart(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7079,6 +6136,7 @@ func (ec *executionContext) _RestoreInstancePayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7122,6 +6180,7 @@ func (ec *executionContext) _RestoreVolumePayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7155,6 +6214,7 @@ func (ec *executionContext) _RetryRecoveryPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7193,6 +6253,7 @@ func (ec *executionContext) _RevealVolumeBackupKeyPayload(ctx context.Context, s
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7231,6 +6292,7 @@ func (ec *executionContext) _ScanVolumeBackupsPayload(ctx context.Context, sel a
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7269,6 +6331,7 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload(ctx context.Context, s
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7307,6 +6370,7 @@ func (ec *executionContext) _SetUpBackupsPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7345,6 +6409,7 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload(ctx context.Context, sel 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7383,6 +6448,7 @@ func (ec *executionContext) _SetVolumeBackupTargetPayload(ctx context.Context, s
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7446,6 +6512,7 @@ func (ec *executionContext) _Verification(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7484,6 +6551,7 @@ func (ec *executionContext) _VerifyVolumeBackupPayload(ctx context.Context, sel 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7567,6 +6635,7 @@ func (ec *executionContext) _VolumeBackup(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7630,6 +6699,7 @@ func (ec *executionContext) _VolumeBackupLine(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7663,6 +6733,7 @@ func (ec *executionContext) _VolumeBackupPlace(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7711,6 +6782,7 @@ func (ec *executionContext) _VolumeBackupTarget(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7774,6 +6846,7 @@ func (ec *executionContext) _VolumeCoverage(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7867,6 +6940,7 @@ func (ec *executionContext) _VolumeJob(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7915,6 +6989,7 @@ func (ec *executionContext) _VolumeJobConnection(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7953,6 +7028,7 @@ func (ec *executionContext) _VolumeJobEdge(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8041,6 +7117,7 @@ func (ec *executionContext) _VolumeRecord(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8089,6 +7166,7 @@ func (ec *executionContext) _VolumeRecordConnection(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8127,6 +7205,7 @@ func (ec *executionContext) _VolumeRecordEdge(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8167,14 +7246,11 @@ func (ec *executionContext) marshalNBackupHook2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNBackupHook2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHook(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy(ctx context.Context, sel ast.SelectionSet, v *model.BackupPolicy) graphql.Marshaler {
@@ -8205,14 +7281,11 @@ func (ec *executionContext) marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNJobVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNKeptVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeptVolume(ctx context.Context, sel ast.SelectionSet, v model.KeptVolume) graphql.Marshaler {
@@ -8225,14 +7298,11 @@ func (ec *executionContext) marshalNKeptVolume2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNKeptVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeptVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNLeftoverBackups2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftoverBackupsᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.LeftoverBackups) graphql.Marshaler {
@@ -8241,14 +7311,11 @@ func (ec *executionContext) marshalNLeftoverBackups2ᚕᚖgithubᚗcomᚋmuster�
 		fc.Result = &v[i]
 		return ec.marshalNLeftoverBackups2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftoverBackups(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNLeftoverBackups2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftoverBackups(ctx context.Context, sel ast.SelectionSet, v *model.LeftoverBackups) graphql.Marshaler {
@@ -8294,14 +7361,11 @@ func (ec *executionContext) marshalNRecoveredVolume2ᚕgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNRecoveredVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveredVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNRecoveryPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPart(ctx context.Context, sel ast.SelectionSet, v model.RecoveryPart) graphql.Marshaler {
@@ -8314,14 +7378,11 @@ func (ec *executionContext) marshalNRecoveryPart2ᚕgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNRecoveryPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPart(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNRecoveryPhase2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoveryPhase(ctx context.Context, v any) (model.RecoveryPhase, error) {
@@ -8399,14 +7460,11 @@ func (ec *executionContext) marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNVolumeBackup2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackup(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeBackupLine2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupLine(ctx context.Context, sel ast.SelectionSet, v model.VolumeBackupLine) graphql.Marshaler {
@@ -8419,14 +7477,11 @@ func (ec *executionContext) marshalNVolumeBackupLine2ᚕgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNVolumeBackupLine2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupLine(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNVolumeBackupSettingsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackupSettings(ctx context.Context, v any) (model.VolumeBackupSettings, error) {
@@ -8444,14 +7499,11 @@ func (ec *executionContext) marshalNVolumeCoverage2ᚕgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNVolumeCoverage2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeCoverage(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
@@ -8460,14 +7512,11 @@ func (ec *executionContext) marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx context.Context, sel ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
@@ -8484,14 +7533,11 @@ func (ec *executionContext) marshalNVolumeJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNVolumeJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobEdge(ctx context.Context, sel ast.SelectionSet, v *model.VolumeJobEdge) graphql.Marshaler {
@@ -8538,14 +7584,11 @@ func (ec *executionContext) marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecord(ctx context.Context, sel ast.SelectionSet, v *model.VolumeRecord) graphql.Marshaler {
@@ -8562,14 +7605,11 @@ func (ec *executionContext) marshalNVolumeRecordEdge2ᚕᚖgithubᚗcomᚋmuster
 		fc.Result = &v[i]
 		return ec.marshalNVolumeRecordEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeRecordEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordEdge(ctx context.Context, sel ast.SelectionSet, v *model.VolumeRecordEdge) graphql.Marshaler {

@@ -498,1453 +498,861 @@ func (ec *executionContext) field_State_why_args(ctx context.Context, rawArgs ma
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_Difference_kind = graphql.FieldInfo[*executionContext]{Object: "Difference", Child: childFields_DifferenceKind}
+
 func (ec *executionContext) _Difference_kind(ctx context.Context, field graphql.CollectedField, obj *model.Difference) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Difference_kind(ctx, field)
-		},
+		&fieldInfo_Difference_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.DifferenceKind) graphql.Marshaler {
-			return ec.marshalNDifferenceKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceKind(ctx, selections, v)
-		},
+
+		ec.marshalNDifferenceKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Difference_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Difference", field, false, false, "DifferenceKind")
-}
+
+var fieldInfo_Difference_before = graphql.FieldInfo[*executionContext]{Object: "Difference", ChildObject: "Change"}
 
 func (ec *executionContext) _Difference_before(ctx context.Context, field graphql.CollectedField, obj *model.Difference) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Difference_before(ctx, field)
-		},
+		&fieldInfo_Difference_before,
 		func(ctx context.Context) (any, error) {
 			return obj.Before, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Change) graphql.Marshaler {
-			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange(ctx, selections, v)
-		},
+
+		ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Difference_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Difference",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Difference_after = graphql.FieldInfo[*executionContext]{Object: "Difference", ChildObject: "Change"}
 
 func (ec *executionContext) _Difference_after(ctx context.Context, field graphql.CollectedField, obj *model.Difference) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Difference_after(ctx, field)
-		},
+		&fieldInfo_Difference_after,
 		func(ctx context.Context) (any, error) {
 			return obj.After, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Change) graphql.Marshaler {
-			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange(ctx, selections, v)
-		},
+
+		ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Difference_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Difference",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Difference_fields = graphql.FieldInfo[*executionContext]{Object: "Difference", ChildObject: "FieldChange"}
 
 func (ec *executionContext) _Difference_fields(ctx context.Context, field graphql.CollectedField, obj *model.Difference) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Difference_fields(ctx, field)
-		},
+		&fieldInfo_Difference_fields,
 		func(ctx context.Context) (any, error) {
 			return obj.Fields, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.FieldChange) graphql.Marshaler {
-			return ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFieldChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Difference_fields(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Difference",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FieldChange(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DifferenceConnection_edges = graphql.FieldInfo[*executionContext]{Object: "DifferenceConnection", ChildObject: "DifferenceEdge"}
 
 func (ec *executionContext) _DifferenceConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceConnection_edges(ctx, field)
-		},
+		&fieldInfo_DifferenceConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.DifferenceEdge) graphql.Marshaler {
-			return ec.marshalNDifferenceEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNDifferenceEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DifferenceConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_DifferenceEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DifferenceConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "DifferenceConnection", ChildObject: "Difference", IsMethod: true}
 
 func (ec *executionContext) _DifferenceConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceConnection_nodes(ctx, field)
-		},
+		&fieldInfo_DifferenceConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Difference) graphql.Marshaler {
-			return ec.marshalNDifference2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNDifference2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DifferenceConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Difference(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DifferenceConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "DifferenceConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _DifferenceConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_DifferenceConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DifferenceConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_DifferenceConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "DifferenceConnection", Child: childFields_Int}
 
 func (ec *executionContext) _DifferenceConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_DifferenceConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("DifferenceConnection", field, false, false, "Int")
-}
+
+var fieldInfo_DifferenceEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "DifferenceEdge", Child: childFields_String}
 
 func (ec *executionContext) _DifferenceEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceEdge_cursor(ctx, field)
-		},
+		&fieldInfo_DifferenceEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("DifferenceEdge", field, false, false, "String")
-}
+
+var fieldInfo_DifferenceEdge_node = graphql.FieldInfo[*executionContext]{Object: "DifferenceEdge", ChildObject: "Difference"}
 
 func (ec *executionContext) _DifferenceEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.DifferenceEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_DifferenceEdge_node(ctx, field)
-		},
+		&fieldInfo_DifferenceEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Difference) graphql.Marshaler {
-			return ec.marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifference(ctx, selections, v)
-		},
+
+		ec.marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifference,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_DifferenceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "DifferenceEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Difference(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_cursor = graphql.FieldInfo[*executionContext]{Object: "State", Child: childFields_Cursor}
 
 func (ec *executionContext) _State_cursor(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_cursor(ctx, field)
-		},
+		&fieldInfo_State_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Cursor) graphql.Marshaler {
-			return ec.marshalNCursor2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalNCursor2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_State_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("State", field, false, false, "Cursor")
-}
+
+var fieldInfo_State_at = graphql.FieldInfo[*executionContext]{Object: "State", Child: childFields_Time}
 
 func (ec *executionContext) _State_at(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_at(ctx, field)
-		},
+		&fieldInfo_State_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_State_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("State", field, false, false, "Time")
-}
+
+var fieldInfo_State_node = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "Node", Args: (*executionContext).field_State_node_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_node(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_node(ctx, field)
-		},
+		&fieldInfo_State_node,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Node(ctx, obj, fc.Args["id"].(string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Node) graphql.Marshaler {
-			return ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx, selections, v)
-		},
+
+		ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Node(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_node_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_nodes = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "NodeConnection", Args: (*executionContext).field_State_nodes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_nodes(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_nodes(ctx, field)
-		},
+		&fieldInfo_State_nodes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Nodes(ctx, obj, fc.Args["filter"].(*model.NodeFilter), fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.NodeConnection) graphql.Marshaler {
-			return ec.marshalONodeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeConnection(ctx, selections, v)
-		},
+
+		ec.marshalONodeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_NodeConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_nodes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_instance = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "Instance", Args: (*executionContext).field_State_instance_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_instance(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_instance(ctx, field)
-		},
+		&fieldInfo_State_instance,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Instance(ctx, obj, fc.Args["id"].(string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Instance) graphql.Marshaler {
-			return ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance(ctx, selections, v)
-		},
+
+		ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Instance(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_instance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_instances = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "InstanceConnection", Args: (*executionContext).field_State_instances_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_instances(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_instances(ctx, field)
-		},
+		&fieldInfo_State_instances,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Instances(ctx, obj, fc.Args["filter"].(*model.InstanceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.InstanceConnection) graphql.Marshaler {
-			return ec.marshalOInstanceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceConnection(ctx, selections, v)
-		},
+
+		ec.marshalOInstanceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_InstanceConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_instances_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_service = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "Service", Args: (*executionContext).field_State_service_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_service(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_service(ctx, field)
-		},
+		&fieldInfo_State_service,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Service(ctx, obj, fc.Args["id"].(string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
-			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
-		},
+
+		ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Service(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_service_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_services = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "ServiceConnection", Args: (*executionContext).field_State_services_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_services(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_services(ctx, field)
-		},
+		&fieldInfo_State_services,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Services(ctx, obj, fc.Args["filter"].(*model.ServiceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ServiceConnection) graphql.Marshaler {
-			return ec.marshalOServiceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceConnection(ctx, selections, v)
-		},
+
+		ec.marshalOServiceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ServiceConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_services_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_app = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "App", Args: (*executionContext).field_State_app_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_app(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_app(ctx, field)
-		},
+		&fieldInfo_State_app,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().App(ctx, obj, fc.Args["id"].(string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_app_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_apps = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "AppConnection", Args: (*executionContext).field_State_apps_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_apps(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_apps(ctx, field)
-		},
+		&fieldInfo_State_apps,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Apps(ctx, obj, fc.Args["filter"].(*model.AppFilter), fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
-			return ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
-		},
+
+		ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_volumes = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "VolumeConnection", Args: (*executionContext).field_State_volumes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_volumes(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_volumes(ctx, field)
-		},
+		&fieldInfo_State_volumes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Volumes(ctx, obj, fc.Args["nodeId"].(*string), fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeConnection) graphql.Marshaler {
-			return ec.marshalOVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_volumes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_volumeRecords = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "VolumeRecordConnection", Args: (*executionContext).field_State_volumeRecords_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_volumeRecords(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_volumeRecords(ctx, field)
-		},
+		&fieldInfo_State_volumeRecords,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().VolumeRecords(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeRecordConnection) graphql.Marshaler {
-			return ec.marshalOVolumeRecordConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordConnection(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeRecordConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeRecordConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeRecordConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_volumeRecords_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_volumeJobs = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "VolumeJobConnection", Args: (*executionContext).field_State_volumeJobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_volumeJobs(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_volumeJobs(ctx, field)
-		},
+		&fieldInfo_State_volumeJobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().VolumeJobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJobConnection) graphql.Marshaler {
-			return ec.marshalOVolumeJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_volumeJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_why = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "Why", Args: (*executionContext).field_State_why_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_why(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_why(ctx, field)
-		},
+		&fieldInfo_State_why,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Why(ctx, obj, fc.Args["id"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Why) graphql.Marshaler {
-			return ec.marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWhy(ctx, selections, v)
-		},
+
+		ec.marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWhy,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Why(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_why_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_usageHistory = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "UsageHistory", Args: (*executionContext).field_State_usageHistory_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_usageHistory(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_usageHistory(ctx, field)
-		},
+		&fieldInfo_State_usageHistory,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().UsageHistory(ctx, obj, fc.Args["id"].(string), fc.Args["span"].(*time.Duration))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.UsageHistory) graphql.Marshaler {
-			return ec.marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsageHistory(ctx, selections, v)
-		},
+
+		ec.marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsageHistory,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_UsageHistory(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_usageHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_projects = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "ProjectConnection", Args: (*executionContext).field_State_projects_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_projects(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_projects(ctx, field)
-		},
+		&fieldInfo_State_projects,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Projects(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectConnection) graphql.Marshaler {
-			return ec.marshalOProjectConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectConnection(ctx, selections, v)
-		},
+
+		ec.marshalOProjectConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_projects(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_projects_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_jobs = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "JobConnection", Args: (*executionContext).field_State_jobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_jobs(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_jobs(ctx, field)
-		},
+		&fieldInfo_State_jobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Jobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalOJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalOJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_jobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_jobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_hosts = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "HostConnection", Args: (*executionContext).field_State_hosts_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_hosts(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_hosts(ctx, field)
-		},
+		&fieldInfo_State_hosts,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Hosts(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostConnection) graphql.Marshaler {
-			return ec.marshalOHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection(ctx, selections, v)
-		},
+
+		ec.marshalOHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_hosts(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_hosts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_State_secrets = graphql.FieldInfo[*executionContext]{Object: "State", ChildObject: "SecretConnection", Args: (*executionContext).field_State_secrets_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _State_secrets(ctx context.Context, field graphql.CollectedField, obj *model.PastState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_State_secrets(ctx, field)
-		},
+		&fieldInfo_State_secrets,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.State().Secrets(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["filter"].(*model.ProjectFilter))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
-			return ec.marshalOSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx, selections, v)
-		},
+
+		ec.marshalOSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_State_secrets(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "State",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_SecretConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_State_secrets_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineConnection_edges = graphql.FieldInfo[*executionContext]{Object: "TimelineConnection", ChildObject: "TimelineEdge"}
 
 func (ec *executionContext) _TimelineConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.TimelineConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineConnection_edges(ctx, field)
-		},
+		&fieldInfo_TimelineConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.TimelineEdge) graphql.Marshaler {
-			return ec.marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TimelineEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "TimelineConnection", ChildObject: "TimelineEntry", IsMethod: true}
 
 func (ec *executionContext) _TimelineConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.TimelineConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineConnection_nodes(ctx, field)
-		},
+		&fieldInfo_TimelineConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.TimelineEntry) graphql.Marshaler {
-			return ec.marshalNTimelineEntry2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntryᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTimelineEntry2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntryᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TimelineEntry(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "TimelineConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _TimelineConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.TimelineConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_TimelineConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "TimelineEdge", Child: childFields_String}
 
 func (ec *executionContext) _TimelineEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.TimelineEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineEdge_cursor(ctx, field)
-		},
+		&fieldInfo_TimelineEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TimelineEdge", field, false, false, "String")
-}
+
+var fieldInfo_TimelineEdge_node = graphql.FieldInfo[*executionContext]{Object: "TimelineEdge", ChildObject: "TimelineEntry"}
 
 func (ec *executionContext) _TimelineEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.TimelineEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineEdge_node(ctx, field)
-		},
+		&fieldInfo_TimelineEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.TimelineEntry) graphql.Marshaler {
-			return ec.marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntry(ctx, selections, v)
-		},
+
+		ec.marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntry,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TimelineEntry(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineEntry_at = graphql.FieldInfo[*executionContext]{Object: "TimelineEntry", Child: childFields_Time}
 
 func (ec *executionContext) _TimelineEntry_at(ctx context.Context, field graphql.CollectedField, obj *model.TimelineEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineEntry_at(ctx, field)
-		},
+		&fieldInfo_TimelineEntry_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TimelineEntry", field, false, false, "Time")
-}
+
+var fieldInfo_TimelineEntry_change = graphql.FieldInfo[*executionContext]{Object: "TimelineEntry", ChildObject: "Change"}
 
 func (ec *executionContext) _TimelineEntry_change(ctx context.Context, field graphql.CollectedField, obj *model.TimelineEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineEntry_change(ctx, field)
-		},
+		&fieldInfo_TimelineEntry_change,
 		func(ctx context.Context) (any, error) {
 			return obj.Change, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Change) graphql.Marshaler {
-			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange(ctx, selections, v)
-		},
+
+		ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChange,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineEntry_change(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineEntry",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TimelineEntry_audit = graphql.FieldInfo[*executionContext]{Object: "TimelineEntry", ChildObject: "AuditEntry"}
 
 func (ec *executionContext) _TimelineEntry_audit(ctx context.Context, field graphql.CollectedField, obj *model.TimelineEntry) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TimelineEntry_audit(ctx, field)
-		},
+		&fieldInfo_TimelineEntry_audit,
 		func(ctx context.Context) (any, error) {
 			return obj.Audit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AuditEntry) graphql.Marshaler {
-			return ec.marshalOAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry(ctx, selections, v)
-		},
+
+		ec.marshalOAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditEntry,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_TimelineEntry_audit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TimelineEntry",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AuditEntry(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_UsageHistory_step = graphql.FieldInfo[*executionContext]{Object: "UsageHistory", Child: childFields_Duration}
 
 func (ec *executionContext) _UsageHistory_step(ctx context.Context, field graphql.CollectedField, obj *model.UsageHistory) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UsageHistory_step(ctx, field)
-		},
+		&fieldInfo_UsageHistory_step,
 		func(ctx context.Context) (any, error) {
 			return obj.Step, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UsageHistory_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UsageHistory", field, false, false, "Duration")
-}
+
+var fieldInfo_UsageHistory_points = graphql.FieldInfo[*executionContext]{Object: "UsageHistory", ChildObject: "UsagePoint"}
 
 func (ec *executionContext) _UsageHistory_points(ctx context.Context, field graphql.CollectedField, obj *model.UsageHistory) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UsageHistory_points(ctx, field)
-		},
+		&fieldInfo_UsageHistory_points,
 		func(ctx context.Context) (any, error) {
 			return obj.Points, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.UsagePoint) graphql.Marshaler {
-			return ec.marshalNUsagePoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsagePointᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNUsagePoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsagePointᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UsageHistory_points(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "UsageHistory",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_UsagePoint(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_UsagePoint_at = graphql.FieldInfo[*executionContext]{Object: "UsagePoint", Child: childFields_Time}
 
 func (ec *executionContext) _UsagePoint_at(ctx context.Context, field graphql.CollectedField, obj *model.UsagePoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UsagePoint_at(ctx, field)
-		},
+		&fieldInfo_UsagePoint_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UsagePoint_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Time")
-}
+
+var fieldInfo_UsagePoint_cpuPercent = graphql.FieldInfo[*executionContext]{Object: "UsagePoint", Child: childFields_Float}
 
 func (ec *executionContext) _UsagePoint_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *model.UsagePoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UsagePoint_cpuPercent(ctx, field)
-		},
+		&fieldInfo_UsagePoint_cpuPercent,
 		func(ctx context.Context) (any, error) {
 			return obj.CPUPercent, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
-			return ec.marshalNFloat2float64(ctx, selections, v)
-		},
+
+		ec.marshalNFloat2float64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UsagePoint_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Float")
-}
+
+var fieldInfo_UsagePoint_memoryMb = graphql.FieldInfo[*executionContext]{Object: "UsagePoint", Child: childFields_Int}
 
 func (ec *executionContext) _UsagePoint_memoryMb(ctx context.Context, field graphql.CollectedField, obj *model.UsagePoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UsagePoint_memoryMb(ctx, field)
-		},
+		&fieldInfo_UsagePoint_memoryMb,
 		func(ctx context.Context) (any, error) {
 			return obj.MemoryMB, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_UsagePoint_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Int")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -2112,6 +1520,7 @@ func (ec *executionContext) _Difference(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2160,6 +1569,7 @@ func (ec *executionContext) _DifferenceConnection(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2198,6 +1608,7 @@ func (ec *executionContext) _DifferenceEdge(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2321,6 +1732,7 @@ func (ec *executionContext) _State(ctx context.Context, sel ast.SelectionSet, ob
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2364,6 +1776,7 @@ func (ec *executionContext) _TimelineConnection(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2402,6 +1815,7 @@ func (ec *executionContext) _TimelineEdge(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2445,6 +1859,7 @@ func (ec *executionContext) _TimelineEntry(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2483,6 +1898,7 @@ func (ec *executionContext) _UsageHistory(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2526,6 +1942,7 @@ func (ec *executionContext) _UsagePoint(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2547,14 +1964,11 @@ func (ec *executionContext) marshalNDifference2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifference(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifference(ctx context.Context, sel ast.SelectionSet, v *model.Difference) graphql.Marshaler {
@@ -2571,14 +1985,11 @@ func (ec *executionContext) marshalNDifferenceEdge2ᚕᚖgithubᚗcomᚋmuster�
 		fc.Result = &v[i]
 		return ec.marshalNDifferenceEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNDifferenceEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDifferenceEdge(ctx context.Context, sel ast.SelectionSet, v *model.DifferenceEdge) graphql.Marshaler {
@@ -2615,14 +2026,11 @@ func (ec *executionContext) marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNTimelineEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNTimelineEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEdge(ctx context.Context, sel ast.SelectionSet, v *model.TimelineEdge) graphql.Marshaler {
@@ -2639,14 +2047,11 @@ func (ec *executionContext) marshalNTimelineEntry2ᚕᚖgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntry(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEntry(ctx context.Context, sel ast.SelectionSet, v *model.TimelineEntry) graphql.Marshaler {
@@ -2663,14 +2068,11 @@ func (ec *executionContext) marshalNUsagePoint2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNUsagePoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsagePoint(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNUsagePoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUsagePoint(ctx context.Context, sel ast.SelectionSet, v *model.UsagePoint) graphql.Marshaler {

@@ -9,7 +9,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -58,2597 +57,2085 @@ func (ec *executionContext) field_Host_changes_args(ctx context.Context, rawArgs
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AddHostCertificatePayload_certificate = graphql.FieldInfo[*executionContext]{Object: "AddHostCertificatePayload", ChildObject: "HostCertificate"}
+
 func (ec *executionContext) _AddHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *AddHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AddHostCertificatePayload_certificate(ctx, field)
-		},
+		&fieldInfo_AddHostCertificatePayload_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AddHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AddHostCertificatePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AddHostCertificatePayload_revision = graphql.FieldInfo[*executionContext]{Object: "AddHostCertificatePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _AddHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *AddHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AddHostCertificatePayload_revision(ctx, field)
-		},
+		&fieldInfo_AddHostCertificatePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AddHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AddHostCertificatePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Host_id = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Host_id(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_id(ctx, field)
-		},
+		&fieldInfo_Host_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, true, false, "ID")
-}
+
+var fieldInfo_Host_name = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_name(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_name(ctx, field)
-		},
+		&fieldInfo_Host_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_path = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_path(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_path(ctx, field)
-		},
+		&fieldInfo_Host_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_appId = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_ID}
 
 func (ec *executionContext) _Host_appId(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_appId(ctx, field)
-		},
+		&fieldInfo_Host_appId,
 		func(ctx context.Context) (any, error) {
 			return obj.AppID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "ID")
-}
+
+var fieldInfo_Host_appName = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_appName(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_appName(ctx, field)
-		},
+		&fieldInfo_Host_appName,
 		func(ctx context.Context) (any, error) {
 			return obj.AppName, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_appName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_port = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Int}
 
 func (ec *executionContext) _Host_port(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_port(ctx, field)
-		},
+		&fieldInfo_Host_port,
 		func(ctx context.Context) (any, error) {
 			return obj.Port, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Int")
-}
+
+var fieldInfo_Host_protocol = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_HostProtocol}
 
 func (ec *executionContext) _Host_protocol(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_protocol(ctx, field)
-		},
+		&fieldInfo_Host_protocol,
 		func(ctx context.Context) (any, error) {
 			return obj.Protocol, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.HostProtocol) graphql.Marshaler {
-			return ec.marshalNHostProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx, selections, v)
-		},
+
+		ec.marshalNHostProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "HostProtocol")
-}
+
+var fieldInfo_Host_stripPath = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_stripPath(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_stripPath(ctx, field)
-		},
+		&fieldInfo_Host_stripPath,
 		func(ctx context.Context) (any, error) {
 			return obj.StripPath, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_stripPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_redirectTo = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_redirectTo(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_redirectTo(ctx, field)
-		},
+		&fieldInfo_Host_redirectTo,
 		func(ctx context.Context) (any, error) {
 			return obj.RedirectTo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_redirectTo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_allowHttp = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_allowHttp(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_allowHttp(ctx, field)
-		},
+		&fieldInfo_Host_allowHttp,
 		func(ctx context.Context) (any, error) {
 			return obj.AllowHTTP, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_allowHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_users = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_users(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_users(ctx, field)
-		},
+		&fieldInfo_Host_users,
 		func(ctx context.Context) (any, error) {
 			return obj.Users, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_users(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_allowFrom = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_allowFrom(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_allowFrom(ctx, field)
-		},
+		&fieldInfo_Host_allowFrom,
 		func(ctx context.Context) (any, error) {
 			return obj.AllowFrom, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_allowFrom(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_headers = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_headers(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_headers(ctx, field)
-		},
+		&fieldInfo_Host_headers,
 		func(ctx context.Context) (any, error) {
 			return obj.Headers, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_headers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_redirects = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_redirects(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_redirects(ctx, field)
-		},
+		&fieldInfo_Host_redirects,
 		func(ctx context.Context) (any, error) {
 			return obj.Redirects, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_redirects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_rateLimit = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_rateLimit(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_rateLimit(ctx, field)
-		},
+		&fieldInfo_Host_rateLimit,
 		func(ctx context.Context) (any, error) {
 			return obj.RateLimit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_rateLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_rateBurst = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Int}
 
 func (ec *executionContext) _Host_rateBurst(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_rateBurst(ctx, field)
-		},
+		&fieldInfo_Host_rateBurst,
 		func(ctx context.Context) (any, error) {
 			return obj.RateBurst, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_rateBurst(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Int")
-}
+
+var fieldInfo_Host_forwardAuth = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_forwardAuth(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_forwardAuth(ctx, field)
-		},
+		&fieldInfo_Host_forwardAuth,
 		func(ctx context.Context) (any, error) {
 			return obj.ForwardAuth, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_forwardAuth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_authHeaders = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_authHeaders(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_authHeaders(ctx, field)
-		},
+		&fieldInfo_Host_authHeaders,
 		func(ctx context.Context) (any, error) {
 			return obj.AuthHeaders, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_authHeaders(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_withheld = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_withheld(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_withheld(ctx, field)
-		},
+		&fieldInfo_Host_withheld,
 		func(ctx context.Context) (any, error) {
 			return obj.Withheld, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_withheld(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_waived = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_waived(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_waived(ctx, field)
-		},
+		&fieldInfo_Host_waived,
 		func(ctx context.Context) (any, error) {
 			return obj.Waived, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_waived(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_pinned = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_pinned(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_pinned(ctx, field)
-		},
+		&fieldInfo_Host_pinned,
 		func(ctx context.Context) (any, error) {
 			return obj.Pinned, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_pinned(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_url = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_url(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_url(ctx, field)
-		},
+		&fieldInfo_Host_url,
 		func(ctx context.Context) (any, error) {
 			return obj.URL, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_url(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_status = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_HostStatus}
 
 func (ec *executionContext) _Host_status(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_status(ctx, field)
-		},
+		&fieldInfo_Host_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.HostStatus) graphql.Marshaler {
-			return ec.marshalNHostStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostStatus(ctx, selections, v)
-		},
+
+		ec.marshalNHostStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "HostStatus")
-}
+
+var fieldInfo_Host_statusReason = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_statusReason(ctx, field)
-		},
+		&fieldInfo_Host_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_certificate = graphql.FieldInfo[*executionContext]{Object: "Host", ChildObject: "HostCertificate"}
 
 func (ec *executionContext) _Host_certificate(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_certificate(ctx, field)
-		},
+		&fieldInfo_Host_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Host_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Host",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Host_inProject = graphql.FieldInfo[*executionContext]{Object: "Host", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Host_inProject(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_inProject(ctx, field)
-		},
+		&fieldInfo_Host_inProject,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Host().InProject(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Host_inProject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Host",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Host_ofApp = graphql.FieldInfo[*executionContext]{Object: "Host", ChildObject: "App", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Host_ofApp(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_ofApp(ctx, field)
-		},
+		&fieldInfo_Host_ofApp,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Host().OfApp(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Host_ofApp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Host",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Host_instanceId = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Host_instanceId(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_instanceId(ctx, field)
-		},
+		&fieldInfo_Host_instanceId,
 		func(ctx context.Context) (any, error) {
 			return obj.InstanceID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.InstanceID) graphql.Marshaler {
-			return ec.marshalOID2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, selections, v)
-		},
+
+		ec.marshalOID2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Host_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, true, false, "ID")
-}
+
+var fieldInfo_Host_ofInstance = graphql.FieldInfo[*executionContext]{Object: "Host", ChildObject: "Instance", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Host_ofInstance(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_ofInstance(ctx, field)
-		},
+		&fieldInfo_Host_ofInstance,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Host().OfInstance(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Instance) graphql.Marshaler {
-			return ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance(ctx, selections, v)
-		},
+
+		ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Host_ofInstance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Host",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Instance(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Host_changes = graphql.FieldInfo[*executionContext]{Object: "Host", ChildObject: "Change", Args: (*executionContext).field_Host_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Host_changes(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_changes(ctx, field)
-		},
+		&fieldInfo_Host_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Host().Changes(ctx, obj, fc.Args["first"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Change) graphql.Marshaler {
-			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Host",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Host_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Host_public = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_public(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_public(ctx, field)
-		},
+		&fieldInfo_Host_public,
 		func(ctx context.Context) (any, error) {
 			return obj.Public, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_public(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_sticky = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_sticky(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_sticky(ctx, field)
-		},
+		&fieldInfo_Host_sticky,
 		func(ctx context.Context) (any, error) {
 			return obj.Sticky, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_sticky(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_noCompression = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Boolean}
 
 func (ec *executionContext) _Host_noCompression(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_noCompression(ctx, field)
-		},
+		&fieldInfo_Host_noCompression,
 		func(ctx context.Context) (any, error) {
 			return obj.NoCompression, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_noCompression(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
-}
+
+var fieldInfo_Host_requestGrace = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Duration}
 
 func (ec *executionContext) _Host_requestGrace(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_requestGrace(ctx, field)
-		},
+		&fieldInfo_Host_requestGrace,
 		func(ctx context.Context) (any, error) {
 			return obj.RequestGrace, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_requestGrace(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Duration")
-}
+
+var fieldInfo_Host_state = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_state(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_state(ctx, field)
-		},
+		&fieldInfo_Host_state,
 		func(ctx context.Context) (any, error) {
 			return obj.State, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_stateReason = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_stateReason(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_stateReason(ctx, field)
-		},
+		&fieldInfo_Host_stateReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StateReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_stateReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_frontPageNote = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String}
 
 func (ec *executionContext) _Host_frontPageNote(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_frontPageNote(ctx, field)
-		},
+		&fieldInfo_Host_frontPageNote,
 		func(ctx context.Context) (any, error) {
 			return obj.FrontPageNote, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_frontPageNote(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
-}
+
+var fieldInfo_Host_severity = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_Severity}
 
 func (ec *executionContext) _Host_severity(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_severity(ctx, field)
-		},
+		&fieldInfo_Host_severity,
 		func(ctx context.Context) (any, error) {
 			return obj.Severity, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, false, false, "Severity")
-}
+
+var fieldInfo_Host_settingsVersion = graphql.FieldInfo[*executionContext]{Object: "Host", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Host_settingsVersion(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Host_settingsVersion(ctx, field)
-		},
+		&fieldInfo_Host_settingsVersion,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Host().SettingsVersion(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Host_settingsVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Host", field, true, true, "String")
-}
+
+var fieldInfo_HostCertificate_name = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificate_name(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_name(ctx, field)
-		},
+		&fieldInfo_HostCertificate_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificate_names = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificate_names(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_names(ctx, field)
-		},
+		&fieldInfo_HostCertificate_names,
 		func(ctx context.Context) (any, error) {
 			return obj.Names, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_names(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificate_source = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_CertificateSource}
 
 func (ec *executionContext) _HostCertificate_source(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_source(ctx, field)
-		},
+		&fieldInfo_HostCertificate_source,
 		func(ctx context.Context) (any, error) {
 			return obj.Source, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.CertificateSource) graphql.Marshaler {
-			return ec.marshalNCertificateSource2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateSource(ctx, selections, v)
-		},
+
+		ec.marshalNCertificateSource2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateSource,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "CertificateSource")
-}
+
+var fieldInfo_HostCertificate_issuer = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificate_issuer(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_issuer(ctx, field)
-		},
+		&fieldInfo_HostCertificate_issuer,
 		func(ctx context.Context) (any, error) {
 			return obj.Issuer, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_issuer(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificate_serial = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificate_serial(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_serial(ctx, field)
-		},
+		&fieldInfo_HostCertificate_serial,
 		func(ctx context.Context) (any, error) {
 			return obj.Serial, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_serial(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificate_notAfter = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_Time}
 
 func (ec *executionContext) _HostCertificate_notAfter(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_notAfter(ctx, field)
-		},
+		&fieldInfo_HostCertificate_notAfter,
 		func(ctx context.Context) (any, error) {
 			return obj.NotAfter, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
-}
+
+var fieldInfo_HostCertificate_renewAt = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_Time}
 
 func (ec *executionContext) _HostCertificate_renewAt(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_renewAt(ctx, field)
-		},
+		&fieldInfo_HostCertificate_renewAt,
 		func(ctx context.Context) (any, error) {
 			return obj.RenewAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_renewAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
-}
+
+var fieldInfo_HostCertificate_problem = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificate_problem(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_problem(ctx, field)
-		},
+		&fieldInfo_HostCertificate_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificate_retryAt = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_Time}
 
 func (ec *executionContext) _HostCertificate_retryAt(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_retryAt(ctx, field)
-		},
+		&fieldInfo_HostCertificate_retryAt,
 		func(ctx context.Context) (any, error) {
 			return obj.RetryAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_retryAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
-}
+
+var fieldInfo_HostCertificate_state = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _HostCertificate_state(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_state(ctx, field)
-		},
+		&fieldInfo_HostCertificate_state,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.HostCertificate().State(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, true, true, "String")
-}
+
+var fieldInfo_HostCertificate_severity = graphql.FieldInfo[*executionContext]{Object: "HostCertificate", Child: childFields_Severity, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _HostCertificate_severity(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificate_severity(ctx, field)
-		},
+		&fieldInfo_HostCertificate_severity,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.HostCertificate().Severity(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificate_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificate", field, true, true, "Severity")
-}
+
+var fieldInfo_HostCertificateConnection_edges = graphql.FieldInfo[*executionContext]{Object: "HostCertificateConnection", ChildObject: "HostCertificateEdge"}
 
 func (ec *executionContext) _HostCertificateConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateConnection_edges(ctx, field)
-		},
+		&fieldInfo_HostCertificateConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.HostCertificateEdge) graphql.Marshaler {
-			return ec.marshalNHostCertificateEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHostCertificateEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostCertificateConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificateEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostCertificateConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "HostCertificateConnection", ChildObject: "HostCertificate", IsMethod: true}
 
 func (ec *executionContext) _HostCertificateConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateConnection_nodes(ctx, field)
-		},
+		&fieldInfo_HostCertificateConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.HostCertificate) graphql.Marshaler {
-			return ec.marshalNHostCertificate2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHostCertificate2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostCertificateConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostCertificateConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "HostCertificateConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _HostCertificateConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_HostCertificateConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostCertificateConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostCertificateConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "HostCertificateConnection", Child: childFields_Int}
 
 func (ec *executionContext) _HostCertificateConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_HostCertificateConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificateConnection", field, false, false, "Int")
-}
+
+var fieldInfo_HostCertificateEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "HostCertificateEdge", Child: childFields_String}
 
 func (ec *executionContext) _HostCertificateEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateEdge_cursor(ctx, field)
-		},
+		&fieldInfo_HostCertificateEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostCertificateEdge", field, false, false, "String")
-}
+
+var fieldInfo_HostCertificateEdge_node = graphql.FieldInfo[*executionContext]{Object: "HostCertificateEdge", ChildObject: "HostCertificate"}
 
 func (ec *executionContext) _HostCertificateEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostCertificateEdge_node(ctx, field)
-		},
+		&fieldInfo_HostCertificateEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostCertificateEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostCertificateEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostChange_type = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_EventType}
 
 func (ec *executionContext) _HostChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_type(ctx, field)
-		},
+		&fieldInfo_HostChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "EventType")
-}
+
+var fieldInfo_HostChange_cursor = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _HostChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_cursor(ctx, field)
-		},
+		&fieldInfo_HostChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_HostChange_revision = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_Int64}
 
 func (ec *executionContext) _HostChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_revision(ctx, field)
-		},
+		&fieldInfo_HostChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Int64")
-}
+
+var fieldInfo_HostChange_at = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_Time}
 
 func (ec *executionContext) _HostChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_at(ctx, field)
-		},
+		&fieldInfo_HostChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Time")
-}
+
+var fieldInfo_HostChange_kind = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _HostChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_kind(ctx, field)
-		},
+		&fieldInfo_HostChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_HostChange_objectId = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_ID}
 
 func (ec *executionContext) _HostChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_objectId(ctx, field)
-		},
+		&fieldInfo_HostChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "ID")
-}
+
+var fieldInfo_HostChange_reason = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_String}
 
 func (ec *executionContext) _HostChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_reason(ctx, field)
-		},
+		&fieldInfo_HostChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
-}
+
+var fieldInfo_HostChange_actor = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_String}
 
 func (ec *executionContext) _HostChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_actor(ctx, field)
-		},
+		&fieldInfo_HostChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
-}
+
+var fieldInfo_HostChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_ID}
 
 func (ec *executionContext) _HostChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_actorKey(ctx, field)
-		},
+		&fieldInfo_HostChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "ID")
-}
+
+var fieldInfo_HostChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_String}
 
 func (ec *executionContext) _HostChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_HostChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
-}
+
+var fieldInfo_HostChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_String}
 
 func (ec *executionContext) _HostChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_HostChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
-}
+
+var fieldInfo_HostChange_status = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_String}
 
 func (ec *executionContext) _HostChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_status(ctx, field)
-		},
+		&fieldInfo_HostChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
-}
+
+var fieldInfo_HostChange_left = graphql.FieldInfo[*executionContext]{Object: "HostChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _HostChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_left(ctx, field)
-		},
+		&fieldInfo_HostChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_HostChange_host = graphql.FieldInfo[*executionContext]{Object: "HostChange", ChildObject: "Host", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _HostChange_host(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_host(ctx, field)
-		},
+		&fieldInfo_HostChange_host,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.HostChange().Host(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
-			return ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
-		},
+
+		ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostChange_certificate = graphql.FieldInfo[*executionContext]{Object: "HostChange", ChildObject: "HostCertificate", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _HostChange_certificate(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostChange_certificate(ctx, field)
-		},
+		&fieldInfo_HostChange_certificate,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.HostChange().Certificate(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_HostChange_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostConnection_edges = graphql.FieldInfo[*executionContext]{Object: "HostConnection", ChildObject: "HostEdge"}
 
 func (ec *executionContext) _HostConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostConnection_edges(ctx, field)
-		},
+		&fieldInfo_HostConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.HostEdge) graphql.Marshaler {
-			return ec.marshalNHostEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHostEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "HostConnection", ChildObject: "Host", IsMethod: true}
 
 func (ec *executionContext) _HostConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostConnection_nodes(ctx, field)
-		},
+		&fieldInfo_HostConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Host) graphql.Marshaler {
-			return ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "HostConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _HostConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_HostConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_HostConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "HostConnection", Child: childFields_Int}
 
 func (ec *executionContext) _HostConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_HostConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostConnection", field, false, false, "Int")
-}
+
+var fieldInfo_HostEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "HostEdge", Child: childFields_String}
 
 func (ec *executionContext) _HostEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.HostEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostEdge_cursor(ctx, field)
-		},
+		&fieldInfo_HostEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HostEdge", field, false, false, "String")
-}
+
+var fieldInfo_HostEdge_node = graphql.FieldInfo[*executionContext]{Object: "HostEdge", ChildObject: "Host"}
 
 func (ec *executionContext) _HostEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.HostEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_HostEdge_node(ctx, field)
-		},
+		&fieldInfo_HostEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
-			return ec.marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
-		},
+
+		ec.marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_HostEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "HostEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Ingress_nodes = graphql.FieldInfo[*executionContext]{Object: "Ingress", ChildObject: "IngressNode"}
 
 func (ec *executionContext) _Ingress_nodes(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Ingress_nodes(ctx, field)
-		},
+		&fieldInfo_Ingress_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.IngressNode) graphql.Marshaler {
-			return ec.marshalNIngressNode2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNodeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNIngressNode2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNodeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Ingress_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Ingress",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_IngressNode(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Ingress_internalRoot = graphql.FieldInfo[*executionContext]{Object: "Ingress", Child: childFields_String}
 
 func (ec *executionContext) _Ingress_internalRoot(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Ingress_internalRoot(ctx, field)
-		},
+		&fieldInfo_Ingress_internalRoot,
 		func(ctx context.Context) (any, error) {
 			return obj.InternalRoot, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Ingress_internalRoot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Ingress", field, false, false, "String")
-}
+
+var fieldInfo_Ingress_acmeDirectory = graphql.FieldInfo[*executionContext]{Object: "Ingress", Child: childFields_String}
 
 func (ec *executionContext) _Ingress_acmeDirectory(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Ingress_acmeDirectory(ctx, field)
-		},
+		&fieldInfo_Ingress_acmeDirectory,
 		func(ctx context.Context) (any, error) {
 			return obj.ACMEDirectory, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Ingress_acmeDirectory(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Ingress", field, false, false, "String")
-}
+
+var fieldInfo_IngressNode_node = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_ID}
 
 func (ec *executionContext) _IngressNode_node(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_node(ctx, field)
-		},
+		&fieldInfo_IngressNode_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "ID")
-}
+
+var fieldInfo_IngressNode_addr = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_String}
 
 func (ec *executionContext) _IngressNode_addr(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_addr(ctx, field)
-		},
+		&fieldInfo_IngressNode_addr,
 		func(ctx context.Context) (any, error) {
 			return obj.Addr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "String")
-}
+
+var fieldInfo_IngressNode_httpPort = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_Int}
 
 func (ec *executionContext) _IngressNode_httpPort(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_httpPort(ctx, field)
-		},
+		&fieldInfo_IngressNode_httpPort,
 		func(ctx context.Context) (any, error) {
 			return obj.HTTPPort, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_httpPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Int")
-}
+
+var fieldInfo_IngressNode_httpsPort = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_Int}
 
 func (ec *executionContext) _IngressNode_httpsPort(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_httpsPort(ctx, field)
-		},
+		&fieldInfo_IngressNode_httpsPort,
 		func(ctx context.Context) (any, error) {
 			return obj.HTTPSPort, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_httpsPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Int")
-}
+
+var fieldInfo_IngressNode_serving = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_Boolean}
 
 func (ec *executionContext) _IngressNode_serving(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_serving(ctx, field)
-		},
+		&fieldInfo_IngressNode_serving,
 		func(ctx context.Context) (any, error) {
 			return obj.Serving, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Boolean")
-}
+
+var fieldInfo_IngressNode_reason = graphql.FieldInfo[*executionContext]{Object: "IngressNode", Child: childFields_String}
 
 func (ec *executionContext) _IngressNode_reason(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IngressNode_reason(ctx, field)
-		},
+		&fieldInfo_IngressNode_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IngressNode_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "String")
-}
+
+var fieldInfo_RemoveHostCertificatePayload_certificate = graphql.FieldInfo[*executionContext]{Object: "RemoveHostCertificatePayload", ChildObject: "HostCertificate"}
 
 func (ec *executionContext) _RemoveHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *RemoveHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveHostCertificatePayload_certificate(ctx, field)
-		},
+		&fieldInfo_RemoveHostCertificatePayload_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveHostCertificatePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveHostCertificatePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveHostCertificatePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveHostCertificatePayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveHostCertificatePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveHostCertificatePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RenewHostCertificatePayload_certificate = graphql.FieldInfo[*executionContext]{Object: "RenewHostCertificatePayload", ChildObject: "HostCertificate"}
 
 func (ec *executionContext) _RenewHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *RenewHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RenewHostCertificatePayload_certificate(ctx, field)
-		},
+		&fieldInfo_RenewHostCertificatePayload_certificate,
 		func(ctx context.Context) (any, error) {
 			return obj.Certificate, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
-			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
-		},
+
+		ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RenewHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RenewHostCertificatePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostCertificate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RenewHostCertificatePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RenewHostCertificatePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RenewHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RenewHostCertificatePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RenewHostCertificatePayload_revision(ctx, field)
-		},
+		&fieldInfo_RenewHostCertificatePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RenewHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RenewHostCertificatePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestHistory_step = graphql.FieldInfo[*executionContext]{Object: "RequestHistory", Child: childFields_Duration}
 
 func (ec *executionContext) _RequestHistory_step(ctx context.Context, field graphql.CollectedField, obj *model.RequestHistory) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestHistory_step(ctx, field)
-		},
+		&fieldInfo_RequestHistory_step,
 		func(ctx context.Context) (any, error) {
 			return obj.Step, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestHistory_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestHistory", field, false, false, "Duration")
-}
+
+var fieldInfo_RequestHistory_points = graphql.FieldInfo[*executionContext]{Object: "RequestHistory", ChildObject: "RequestPoint"}
 
 func (ec *executionContext) _RequestHistory_points(ctx context.Context, field graphql.CollectedField, obj *model.RequestHistory) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestHistory_points(ctx, field)
-		},
+		&fieldInfo_RequestHistory_points,
 		func(ctx context.Context) (any, error) {
 			return obj.Points, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.RequestPoint) graphql.Marshaler {
-			return ec.marshalNRequestPoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestPointᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRequestPoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestPointᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestHistory_points(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RequestHistory",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RequestPoint(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RequestPoint_at = graphql.FieldInfo[*executionContext]{Object: "RequestPoint", Child: childFields_Time}
 
 func (ec *executionContext) _RequestPoint_at(ctx context.Context, field graphql.CollectedField, obj *model.RequestPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestPoint_at(ctx, field)
-		},
+		&fieldInfo_RequestPoint_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestPoint_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestPoint", field, false, false, "Time")
-}
+
+var fieldInfo_RequestPoint_count = graphql.FieldInfo[*executionContext]{Object: "RequestPoint", Child: childFields_Int64}
 
 func (ec *executionContext) _RequestPoint_count(ctx context.Context, field graphql.CollectedField, obj *model.RequestPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestPoint_count(ctx, field)
-		},
+		&fieldInfo_RequestPoint_count,
 		func(ctx context.Context) (any, error) {
 			return obj.Count, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestPoint_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestPoint", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestPoint_serverErrors = graphql.FieldInfo[*executionContext]{Object: "RequestPoint", Child: childFields_Int64}
 
 func (ec *executionContext) _RequestPoint_serverErrors(ctx context.Context, field graphql.CollectedField, obj *model.RequestPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestPoint_serverErrors(ctx, field)
-		},
+		&fieldInfo_RequestPoint_serverErrors,
 		func(ctx context.Context) (any, error) {
 			return obj.ServerErrors, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestPoint_serverErrors(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestPoint", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestStats_count = graphql.FieldInfo[*executionContext]{Object: "RequestStats", Child: childFields_Int64}
 
 func (ec *executionContext) _RequestStats_count(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestStats_count(ctx, field)
-		},
+		&fieldInfo_RequestStats_count,
 		func(ctx context.Context) (any, error) {
 			return obj.Count, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestStats_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestStats_clientErrors = graphql.FieldInfo[*executionContext]{Object: "RequestStats", Child: childFields_Int64}
 
 func (ec *executionContext) _RequestStats_clientErrors(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestStats_clientErrors(ctx, field)
-		},
+		&fieldInfo_RequestStats_clientErrors,
 		func(ctx context.Context) (any, error) {
 			return obj.ClientErrors, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestStats_clientErrors(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestStats_serverErrors = graphql.FieldInfo[*executionContext]{Object: "RequestStats", Child: childFields_Int64}
 
 func (ec *executionContext) _RequestStats_serverErrors(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestStats_serverErrors(ctx, field)
-		},
+		&fieldInfo_RequestStats_serverErrors,
 		func(ctx context.Context) (any, error) {
 			return obj.ServerErrors, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestStats_serverErrors(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
-}
+
+var fieldInfo_RequestStats_medianMs = graphql.FieldInfo[*executionContext]{Object: "RequestStats", Child: childFields_Float}
 
 func (ec *executionContext) _RequestStats_medianMs(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestStats_medianMs(ctx, field)
-		},
+		&fieldInfo_RequestStats_medianMs,
 		func(ctx context.Context) (any, error) {
 			return obj.MedianMs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
-			return ec.marshalNFloat2float64(ctx, selections, v)
-		},
+
+		ec.marshalNFloat2float64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestStats_medianMs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Float")
-}
+
+var fieldInfo_RequestStats_p99Ms = graphql.FieldInfo[*executionContext]{Object: "RequestStats", Child: childFields_Float}
 
 func (ec *executionContext) _RequestStats_p99Ms(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RequestStats_p99Ms(ctx, field)
-		},
+		&fieldInfo_RequestStats_p99Ms,
 		func(ctx context.Context) (any, error) {
 			return obj.P99Ms, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
-			return ec.marshalNFloat2float64(ctx, selections, v)
-		},
+
+		ec.marshalNFloat2float64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RequestStats_p99Ms(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Float")
-}
+
+var fieldInfo_SetConsoleHostPayload_host = graphql.FieldInfo[*executionContext]{Object: "SetConsoleHostPayload", ChildObject: "Host"}
 
 func (ec *executionContext) _SetConsoleHostPayload_host(ctx context.Context, field graphql.CollectedField, obj *SetConsoleHostPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetConsoleHostPayload_host(ctx, field)
-		},
+		&fieldInfo_SetConsoleHostPayload_host,
 		func(ctx context.Context) (any, error) {
 			return obj.Host, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
-			return ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
-		},
+
+		ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetConsoleHostPayload_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SetConsoleHostPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Host(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SetConsoleHostPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetConsoleHostPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetConsoleHostPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetConsoleHostPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetConsoleHostPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetConsoleHostPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_SetConsoleHostPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetConsoleHostPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -3093,6 +2580,7 @@ func (ec *executionContext) _AddHostCertificatePayload(ctx context.Context, sel 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3316,6 +2804,7 @@ func (ec *executionContext) _Host(ctx context.Context, sel ast.SelectionSet, obj
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3399,6 +2888,7 @@ func (ec *executionContext) _HostCertificate(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3447,6 +2937,7 @@ func (ec *executionContext) _HostCertificateConnection(ctx context.Context, sel 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3485,6 +2976,7 @@ func (ec *executionContext) _HostCertificateEdge(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3588,6 +3080,7 @@ func (ec *executionContext) _HostChange(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3636,6 +3129,7 @@ func (ec *executionContext) _HostConnection(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3674,6 +3168,7 @@ func (ec *executionContext) _HostEdge(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3717,6 +3212,7 @@ func (ec *executionContext) _Ingress(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3775,6 +3271,7 @@ func (ec *executionContext) _IngressNode(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3813,6 +3310,7 @@ func (ec *executionContext) _RemoveHostCertificatePayload(ctx context.Context, s
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3851,6 +3349,7 @@ func (ec *executionContext) _RenewHostCertificatePayload(ctx context.Context, se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3889,6 +3388,7 @@ func (ec *executionContext) _RequestHistory(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3932,6 +3432,7 @@ func (ec *executionContext) _RequestPoint(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3985,6 +3486,7 @@ func (ec *executionContext) _RequestStats(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4023,6 +3525,7 @@ func (ec *executionContext) _SetConsoleHostPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -4064,14 +3567,11 @@ func (ec *executionContext) marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋm
 		fc.Result = &v[i]
 		return ec.marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx context.Context, sel ast.SelectionSet, v *model.Host) graphql.Marshaler {
@@ -4088,14 +3588,11 @@ func (ec *executionContext) marshalNHostCertificate2ᚕᚖgithubᚗcomᚋmuster�
 		fc.Result = &v[i]
 		return ec.marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
@@ -4112,14 +3609,11 @@ func (ec *executionContext) marshalNHostCertificateEdge2ᚕᚖgithubᚗcomᚋmus
 		fc.Result = &v[i]
 		return ec.marshalNHostCertificateEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNHostCertificateEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdge(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificateEdge) graphql.Marshaler {
@@ -4144,14 +3638,11 @@ func (ec *executionContext) marshalNHostEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNHostEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNHostEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdge(ctx context.Context, sel ast.SelectionSet, v *model.HostEdge) graphql.Marshaler {
@@ -4207,14 +3698,11 @@ func (ec *executionContext) marshalNIngressNode2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNIngressNode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNode(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNRemoveHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveHostCertificateInput(ctx context.Context, v any) (RemoveHostCertificateInput, error) {
@@ -4241,14 +3729,11 @@ func (ec *executionContext) marshalNRequestPoint2ᚕᚖgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNRequestPoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestPoint(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNRequestPoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestPoint(ctx context.Context, sel ast.SelectionSet, v *model.RequestPoint) graphql.Marshaler {

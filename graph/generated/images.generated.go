@@ -8,7 +8,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -100,454 +99,338 @@ func (ec *executionContext) field_Image_usedByJobs_args(ctx context.Context, raw
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_Image_id = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_ID, IsMethod: true}
+
 func (ec *executionContext) _Image_id(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_id(ctx, field)
-		},
+		&fieldInfo_Image_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, true, false, "ID")
-}
+
+var fieldInfo_Image_name = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_String}
 
 func (ec *executionContext) _Image_name(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_name(ctx, field)
-		},
+		&fieldInfo_Image_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
-}
+
+var fieldInfo_Image_digest = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_String}
 
 func (ec *executionContext) _Image_digest(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_digest(ctx, field)
-		},
+		&fieldInfo_Image_digest,
 		func(ctx context.Context) (any, error) {
 			return obj.Digest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
-}
+
+var fieldInfo_Image_size = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Int64}
 
 func (ec *executionContext) _Image_size(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_size(ctx, field)
-		},
+		&fieldInfo_Image_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
-}
+
+var fieldInfo_Image_sharedSize = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Int64, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Image_sharedSize(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_sharedSize(ctx, field)
-		},
+		&fieldInfo_Image_sharedSize,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Image().SharedSize(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_sharedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, true, true, "Int64")
-}
+
+var fieldInfo_Image_complete = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Boolean, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Image_complete(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_complete(ctx, field)
-		},
+		&fieldInfo_Image_complete,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Image().Complete(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, true, true, "Boolean")
-}
+
+var fieldInfo_Image_oci = graphql.FieldInfo[*executionContext]{Object: "Image", ChildObject: "OCIImage"}
 
 func (ec *executionContext) _Image_oci(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_oci(ctx, field)
-		},
+		&fieldInfo_Image_oci,
 		func(ctx context.Context) (any, error) {
 			return obj.OCI, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.OCIImage) graphql.Marshaler {
-			return ec.marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOCIImage(ctx, selections, v)
-		},
+
+		ec.marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOCIImage,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Image_oci(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Image",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_OCIImage(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Image_unpackedSize = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Int64}
 
 func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_unpackedSize(ctx, field)
-		},
+		&fieldInfo_Image_unpackedSize,
 		func(ctx context.Context) (any, error) {
 			return obj.UnpackedSize, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_unpackedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
-}
+
+var fieldInfo_Image_entries = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Int}
 
 func (ec *executionContext) _Image_entries(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_entries(ctx, field)
-		},
+		&fieldInfo_Image_entries,
 		func(ctx context.Context) (any, error) {
 			return obj.Entries, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Int")
-}
+
+var fieldInfo_Image_boot = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Boolean}
 
 func (ec *executionContext) _Image_boot(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_boot(ctx, field)
-		},
+		&fieldInfo_Image_boot,
 		func(ctx context.Context) (any, error) {
 			return obj.Boot, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_boot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Boolean")
-}
+
+var fieldInfo_Image_source = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_String}
 
 func (ec *executionContext) _Image_source(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_source(ctx, field)
-		},
+		&fieldInfo_Image_source,
 		func(ctx context.Context) (any, error) {
 			return obj.Source, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
-}
+
+var fieldInfo_Image_importedAt = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Time}
 
 func (ec *executionContext) _Image_importedAt(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_importedAt(ctx, field)
-		},
+		&fieldInfo_Image_importedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ImportedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_importedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Time")
-}
+
+var fieldInfo_Image_revision = graphql.FieldInfo[*executionContext]{Object: "Image", Child: childFields_Int64}
 
 func (ec *executionContext) _Image_revision(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_revision(ctx, field)
-		},
+		&fieldInfo_Image_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
-}
+
+var fieldInfo_Image_usedByApps = graphql.FieldInfo[*executionContext]{Object: "Image", ChildObject: "AppConnection", Args: (*executionContext).field_Image_usedByApps_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Image_usedByApps(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_usedByApps(ctx, field)
-		},
+		&fieldInfo_Image_usedByApps,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Image().UsedByApps(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
-			return ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
-		},
+
+		ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_usedByApps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Image",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Image_usedByApps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Image_usedByJobs = graphql.FieldInfo[*executionContext]{Object: "Image", ChildObject: "JobConnection", Args: (*executionContext).field_Image_usedByJobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Image_usedByJobs(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_usedByJobs(ctx, field)
-		},
+		&fieldInfo_Image_usedByJobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Image().UsedByJobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_usedByJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Image",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Image_usedByJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Image_changes = graphql.FieldInfo[*executionContext]{Object: "Image", ChildObject: "Change", Args: (*executionContext).field_Image_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Image_changes(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Image_changes(ctx, field)
-		},
+		&fieldInfo_Image_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Image().Changes(ctx, obj, fc.Args["first"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Change) graphql.Marshaler {
-			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Image_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Image",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Image_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConfig_entrypoint = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_entrypoint(ctx, field)
-		},
+		&fieldInfo_ImageConfig_entrypoint,
 		func(ctx context.Context) (any, error) {
 			return obj.Entrypoint, nil
 		},
@@ -555,7 +438,7 @@ func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field g
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -564,31 +447,28 @@ func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field g
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_command = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_command(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_command(ctx, field)
-		},
+		&fieldInfo_ImageConfig_command,
 		func(ctx context.Context) (any, error) {
 			return obj.Command, nil
 		},
@@ -596,7 +476,7 @@ func (ec *executionContext) _ImageConfig_command(ctx context.Context, field grap
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "NOTHING")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "NOTHING")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -605,1182 +485,917 @@ func (ec *executionContext) _ImageConfig_command(ctx context.Context, field grap
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_envNames = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_envNames(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_envNames(ctx, field)
-		},
+		&fieldInfo_ImageConfig_envNames,
 		func(ctx context.Context) (any, error) {
 			return obj.EnvNames, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_user = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_user(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_user(ctx, field)
-		},
+		&fieldInfo_ImageConfig_user,
 		func(ctx context.Context) (any, error) {
 			return obj.User, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_dir = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_dir(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_dir(ctx, field)
-		},
+		&fieldInfo_ImageConfig_dir,
 		func(ctx context.Context) (any, error) {
 			return obj.Dir, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_stopSignal = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_stopSignal(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_stopSignal(ctx, field)
-		},
+		&fieldInfo_ImageConfig_stopSignal,
 		func(ctx context.Context) (any, error) {
 			return obj.StopSignal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_ports = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", ChildObject: "ImagePort"}
 
 func (ec *executionContext) _ImageConfig_ports(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_ports(ctx, field)
-		},
+		&fieldInfo_ImageConfig_ports,
 		func(ctx context.Context) (any, error) {
 			return obj.Ports, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ImagePort) graphql.Marshaler {
-			return ec.marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePortᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePortᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageConfig",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImagePort(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConfig_volumes = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_String}
 
 func (ec *executionContext) _ImageConfig_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_volumes(ctx, field)
-		},
+		&fieldInfo_ImageConfig_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
-}
+
+var fieldInfo_ImageConfig_labels = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", Child: childFields_Map}
 
 func (ec *executionContext) _ImageConfig_labels(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_labels(ctx, field)
-		},
+		&fieldInfo_ImageConfig_labels,
 		func(ctx context.Context) (any, error) {
 			return obj.Labels, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "Map")
-}
+
+var fieldInfo_ImageConfig_check = graphql.FieldInfo[*executionContext]{Object: "ImageConfig", ChildObject: "Check"}
 
 func (ec *executionContext) _ImageConfig_check(ctx context.Context, field graphql.CollectedField, obj *model.ImageConfig) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConfig_check(ctx, field)
-		},
+		&fieldInfo_ImageConfig_check,
 		func(ctx context.Context) (any, error) {
 			return obj.Check, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Check) graphql.Marshaler {
-			return ec.marshalOCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheck(ctx, selections, v)
-		},
+
+		ec.marshalOCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheck,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConfig_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageConfig",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Check(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConnection_edges = graphql.FieldInfo[*executionContext]{Object: "ImageConnection", ChildObject: "ImageEdge"}
 
 func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.ImageConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConnection_edges(ctx, field)
-		},
+		&fieldInfo_ImageConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.ImageEdge) graphql.Marshaler {
-			return ec.marshalNImageEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNImageEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImageEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "ImageConnection", ChildObject: "Image", IsMethod: true}
 
 func (ec *executionContext) _ImageConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.ImageConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConnection_nodes(ctx, field)
-		},
+		&fieldInfo_ImageConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Image) graphql.Marshaler {
-			return ec.marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "ImageConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _ImageConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.ImageConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_ImageConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "ImageConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _ImageConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.ImageConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_ImageConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageConnection", field, true, false, "Int")
-}
+
+var fieldInfo_ImageEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "ImageEdge", Child: childFields_String}
 
 func (ec *executionContext) _ImageEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.ImageEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageEdge_cursor(ctx, field)
-		},
+		&fieldInfo_ImageEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageEdge", field, false, false, "String")
-}
+
+var fieldInfo_ImageEdge_node = graphql.FieldInfo[*executionContext]{Object: "ImageEdge", ChildObject: "Image"}
 
 func (ec *executionContext) _ImageEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.ImageEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageEdge_node(ctx, field)
-		},
+		&fieldInfo_ImageEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Image) graphql.Marshaler {
-			return ec.marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, selections, v)
-		},
+
+		ec.marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImageEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageLayer_digest = graphql.FieldInfo[*executionContext]{Object: "ImageLayer", Child: childFields_String}
 
 func (ec *executionContext) _ImageLayer_digest(ctx context.Context, field graphql.CollectedField, obj *model.ImageLayer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageLayer_digest(ctx, field)
-		},
+		&fieldInfo_ImageLayer_digest,
 		func(ctx context.Context) (any, error) {
 			return obj.Digest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageLayer_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "String")
-}
+
+var fieldInfo_ImageLayer_size = graphql.FieldInfo[*executionContext]{Object: "ImageLayer", Child: childFields_Int64}
 
 func (ec *executionContext) _ImageLayer_size(ctx context.Context, field graphql.CollectedField, obj *model.ImageLayer) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageLayer_size(ctx, field)
-		},
+		&fieldInfo_ImageLayer_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageLayer_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "Int64")
-}
+
+var fieldInfo_ImagePort_port = graphql.FieldInfo[*executionContext]{Object: "ImagePort", Child: childFields_Int}
 
 func (ec *executionContext) _ImagePort_port(ctx context.Context, field graphql.CollectedField, obj *model.ImagePort) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePort_port(ctx, field)
-		},
+		&fieldInfo_ImagePort_port,
 		func(ctx context.Context) (any, error) {
 			return obj.Port, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePort_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "Int")
-}
+
+var fieldInfo_ImagePort_protocol = graphql.FieldInfo[*executionContext]{Object: "ImagePort", Child: childFields_PortProtocol}
 
 func (ec *executionContext) _ImagePort_protocol(ctx context.Context, field graphql.CollectedField, obj *model.ImagePort) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePort_protocol(ctx, field)
-		},
+		&fieldInfo_ImagePort_protocol,
 		func(ctx context.Context) (any, error) {
 			return obj.Protocol, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.PortProtocol) graphql.Marshaler {
-			return ec.marshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx, selections, v)
-		},
+
+		ec.marshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePort_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "PortProtocol")
-}
+
+var fieldInfo_ImagePull_id = graphql.FieldInfo[*executionContext]{Object: "ImagePull", Child: childFields_String}
 
 func (ec *executionContext) _ImagePull_id(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_id(ctx, field)
-		},
+		&fieldInfo_ImagePull_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
-}
+
+var fieldInfo_ImagePull_reference = graphql.FieldInfo[*executionContext]{Object: "ImagePull", Child: childFields_String}
 
 func (ec *executionContext) _ImagePull_reference(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_reference(ctx, field)
-		},
+		&fieldInfo_ImagePull_reference,
 		func(ctx context.Context) (any, error) {
 			return obj.Reference, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
-}
+
+var fieldInfo_ImagePull_bytes = graphql.FieldInfo[*executionContext]{Object: "ImagePull", Child: childFields_Int64}
 
 func (ec *executionContext) _ImagePull_bytes(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_bytes(ctx, field)
-		},
+		&fieldInfo_ImagePull_bytes,
 		func(ctx context.Context) (any, error) {
 			return obj.Bytes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_bytes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
-}
+
+var fieldInfo_ImagePull_total = graphql.FieldInfo[*executionContext]{Object: "ImagePull", Child: childFields_Int64}
 
 func (ec *executionContext) _ImagePull_total(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_total(ctx, field)
-		},
+		&fieldInfo_ImagePull_total,
 		func(ctx context.Context) (any, error) {
 			return obj.Total, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
-}
+
+var fieldInfo_ImagePull_problem = graphql.FieldInfo[*executionContext]{Object: "ImagePull", Child: childFields_String}
 
 func (ec *executionContext) _ImagePull_problem(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_problem(ctx, field)
-		},
+		&fieldInfo_ImagePull_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
-}
+
+var fieldInfo_ImagePull_image = graphql.FieldInfo[*executionContext]{Object: "ImagePull", ChildObject: "Image"}
 
 func (ec *executionContext) _ImagePull_image(ctx context.Context, field graphql.CollectedField, obj *model.ImagePull) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImagePull_image(ctx, field)
-		},
+		&fieldInfo_ImagePull_image,
 		func(ctx context.Context) (any, error) {
 			return obj.Image, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Image) graphql.Marshaler {
-			return ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, selections, v)
-		},
+
+		ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ImagePull_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImagePull",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImageTag_digest = graphql.FieldInfo[*executionContext]{Object: "ImageTag", Child: childFields_String}
 
 func (ec *executionContext) _ImageTag_digest(ctx context.Context, field graphql.CollectedField, obj *model.ImageTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageTag_digest(ctx, field)
-		},
+		&fieldInfo_ImageTag_digest,
 		func(ctx context.Context) (any, error) {
 			return obj.Digest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageTag_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
-}
+
+var fieldInfo_ImageTag_problem = graphql.FieldInfo[*executionContext]{Object: "ImageTag", Child: childFields_String}
 
 func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql.CollectedField, obj *model.ImageTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImageTag_problem(ctx, field)
-		},
+		&fieldInfo_ImageTag_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
-}
+
+var fieldInfo_LoginRegistryPayload_login = graphql.FieldInfo[*executionContext]{Object: "LoginRegistryPayload", ChildObject: "RegistryLogin"}
 
 func (ec *executionContext) _LoginRegistryPayload_login(ctx context.Context, field graphql.CollectedField, obj *LoginRegistryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LoginRegistryPayload_login(ctx, field)
-		},
+		&fieldInfo_LoginRegistryPayload_login,
 		func(ctx context.Context) (any, error) {
 			return obj.Login, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RegistryLogin) graphql.Marshaler {
-			return ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx, selections, v)
-		},
+
+		ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LoginRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "LoginRegistryPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RegistryLogin(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_LoginRegistryPayload_revision = graphql.FieldInfo[*executionContext]{Object: "LoginRegistryPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _LoginRegistryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LoginRegistryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LoginRegistryPayload_revision(ctx, field)
-		},
+		&fieldInfo_LoginRegistryPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LoginRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LoginRegistryPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_LogoutRegistryPayload_login = graphql.FieldInfo[*executionContext]{Object: "LogoutRegistryPayload", ChildObject: "RegistryLogin"}
 
 func (ec *executionContext) _LogoutRegistryPayload_login(ctx context.Context, field graphql.CollectedField, obj *LogoutRegistryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogoutRegistryPayload_login(ctx, field)
-		},
+		&fieldInfo_LogoutRegistryPayload_login,
 		func(ctx context.Context) (any, error) {
 			return obj.Login, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RegistryLogin) graphql.Marshaler {
-			return ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx, selections, v)
-		},
+
+		ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_LogoutRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "LogoutRegistryPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RegistryLogin(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_LogoutRegistryPayload_revision = graphql.FieldInfo[*executionContext]{Object: "LogoutRegistryPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LogoutRegistryPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LogoutRegistryPayload_revision(ctx, field)
-		},
+		&fieldInfo_LogoutRegistryPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_OCIImage_reference = graphql.FieldInfo[*executionContext]{Object: "OCIImage", Child: childFields_String}
 
 func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graphql.CollectedField, obj *model.OCIImage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OCIImage_reference(ctx, field)
-		},
+		&fieldInfo_OCIImage_reference,
 		func(ctx context.Context) (any, error) {
 			return obj.Reference, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OCIImage_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
-}
+
+var fieldInfo_OCIImage_architectures = graphql.FieldInfo[*executionContext]{Object: "OCIImage", Child: childFields_String}
 
 func (ec *executionContext) _OCIImage_architectures(ctx context.Context, field graphql.CollectedField, obj *model.OCIImage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OCIImage_architectures(ctx, field)
-		},
+		&fieldInfo_OCIImage_architectures,
 		func(ctx context.Context) (any, error) {
 			return obj.Architectures, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OCIImage_architectures(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
-}
+
+var fieldInfo_OCIImage_config = graphql.FieldInfo[*executionContext]{Object: "OCIImage", ChildObject: "ImageConfig"}
 
 func (ec *executionContext) _OCIImage_config(ctx context.Context, field graphql.CollectedField, obj *model.OCIImage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OCIImage_config(ctx, field)
-		},
+		&fieldInfo_OCIImage_config,
 		func(ctx context.Context) (any, error) {
 			return obj.Config, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ImageConfig) graphql.Marshaler {
-			return ec.marshalNImageConfig2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageConfig(ctx, selections, v)
-		},
+
+		ec.marshalNImageConfig2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageConfig,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OCIImage_config(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "OCIImage",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImageConfig(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_OCIImage_layers = graphql.FieldInfo[*executionContext]{Object: "OCIImage", ChildObject: "ImageLayer"}
 
 func (ec *executionContext) _OCIImage_layers(ctx context.Context, field graphql.CollectedField, obj *model.OCIImage) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OCIImage_layers(ctx, field)
-		},
+		&fieldInfo_OCIImage_layers,
 		func(ctx context.Context) (any, error) {
 			return obj.Layers, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ImageLayer) graphql.Marshaler {
-			return ec.marshalNImageLayer2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageLayerᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNImageLayer2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageLayerᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "OCIImage",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImageLayer(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PruneImagesPayload_images = graphql.FieldInfo[*executionContext]{Object: "PruneImagesPayload", ChildObject: "Image"}
 
 func (ec *executionContext) _PruneImagesPayload_images(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PruneImagesPayload_images(ctx, field)
-		},
+		&fieldInfo_PruneImagesPayload_images,
 		func(ctx context.Context) (any, error) {
 			return obj.Images, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Image) graphql.Marshaler {
-			return ec.marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PruneImagesPayload_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PruneImagesPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PruneImagesPayload_revision = graphql.FieldInfo[*executionContext]{Object: "PruneImagesPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _PruneImagesPayload_revision(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PruneImagesPayload_revision(ctx, field)
-		},
+		&fieldInfo_PruneImagesPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PruneImagesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PruneImagesPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_PullImagePayload_pull = graphql.FieldInfo[*executionContext]{Object: "PullImagePayload", ChildObject: "ImagePull"}
 
 func (ec *executionContext) _PullImagePayload_pull(ctx context.Context, field graphql.CollectedField, obj *PullImagePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PullImagePayload_pull(ctx, field)
-		},
+		&fieldInfo_PullImagePayload_pull,
 		func(ctx context.Context) (any, error) {
 			return obj.Pull, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ImagePull) graphql.Marshaler {
-			return ec.marshalOImagePull2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePull(ctx, selections, v)
-		},
+
+		ec.marshalOImagePull2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePull,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_PullImagePayload_pull(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PullImagePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImagePull(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PullImagePayload_revision = graphql.FieldInfo[*executionContext]{Object: "PullImagePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _PullImagePayload_revision(ctx context.Context, field graphql.CollectedField, obj *PullImagePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PullImagePayload_revision(ctx, field)
-		},
+		&fieldInfo_PullImagePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PullImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PullImagePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RegistryLogin_host = graphql.FieldInfo[*executionContext]{Object: "RegistryLogin", Child: childFields_String}
 
 func (ec *executionContext) _RegistryLogin_host(ctx context.Context, field graphql.CollectedField, obj *model.RegistryLogin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RegistryLogin_host(ctx, field)
-		},
+		&fieldInfo_RegistryLogin_host,
 		func(ctx context.Context) (any, error) {
 			return obj.Host, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RegistryLogin_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
-}
+
+var fieldInfo_RegistryLogin_username = graphql.FieldInfo[*executionContext]{Object: "RegistryLogin", Child: childFields_String}
 
 func (ec *executionContext) _RegistryLogin_username(ctx context.Context, field graphql.CollectedField, obj *model.RegistryLogin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RegistryLogin_username(ctx, field)
-		},
+		&fieldInfo_RegistryLogin_username,
 		func(ctx context.Context) (any, error) {
 			return obj.Username, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RegistryLogin_username(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
-}
+
+var fieldInfo_RegistryLogin_hasCa = graphql.FieldInfo[*executionContext]{Object: "RegistryLogin", Child: childFields_Boolean, IsMethod: true}
 
 func (ec *executionContext) _RegistryLogin_hasCa(ctx context.Context, field graphql.CollectedField, obj *model.RegistryLogin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RegistryLogin_hasCa(ctx, field)
-		},
+		&fieldInfo_RegistryLogin_hasCa,
 		func(ctx context.Context) (any, error) {
 			return obj.HasCA(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RegistryLogin_hasCa(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RegistryLogin", field, true, false, "Boolean")
-}
+
+var fieldInfo_RegistryLogin_plainHttp = graphql.FieldInfo[*executionContext]{Object: "RegistryLogin", Child: childFields_Boolean}
 
 func (ec *executionContext) _RegistryLogin_plainHttp(ctx context.Context, field graphql.CollectedField, obj *model.RegistryLogin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RegistryLogin_plainHttp(ctx, field)
-		},
+		&fieldInfo_RegistryLogin_plainHttp,
 		func(ctx context.Context) (any, error) {
 			return obj.PlainHTTP, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
-}
+
+var fieldInfo_RemoveImagePayload_image = graphql.FieldInfo[*executionContext]{Object: "RemoveImagePayload", ChildObject: "Image"}
 
 func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field graphql.CollectedField, obj *RemoveImagePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveImagePayload_image(ctx, field)
-		},
+		&fieldInfo_RemoveImagePayload_image,
 		func(ctx context.Context) (any, error) {
 			return obj.Image, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Image) graphql.Marshaler {
-			return ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, selections, v)
-		},
+
+		ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveImagePayload_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveImagePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveImagePayload_usedBy = graphql.FieldInfo[*executionContext]{Object: "RemoveImagePayload", Child: childFields_Int}
 
 func (ec *executionContext) _RemoveImagePayload_usedBy(ctx context.Context, field graphql.CollectedField, obj *RemoveImagePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveImagePayload_usedBy(ctx, field)
-		},
+		&fieldInfo_RemoveImagePayload_usedBy,
 		func(ctx context.Context) (any, error) {
 			return obj.UsedBy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveImagePayload_usedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int")
-}
+
+var fieldInfo_RemoveImagePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveImagePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveImagePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveImagePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveImagePayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveImagePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -2145,6 +1760,7 @@ func (ec *executionContext) _Image(ctx context.Context, sel ast.SelectionSet, ob
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2223,6 +1839,7 @@ func (ec *executionContext) _ImageConfig(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2271,6 +1888,7 @@ func (ec *executionContext) _ImageConnection(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2309,6 +1927,7 @@ func (ec *executionContext) _ImageEdge(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2347,6 +1966,7 @@ func (ec *executionContext) _ImageLayer(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2385,6 +2005,7 @@ func (ec *executionContext) _ImagePort(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2443,6 +2064,7 @@ func (ec *executionContext) _ImagePull(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2481,6 +2103,7 @@ func (ec *executionContext) _ImageTag(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2519,6 +2142,7 @@ func (ec *executionContext) _LoginRegistryPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2557,6 +2181,7 @@ func (ec *executionContext) _LogoutRegistryPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2605,6 +2230,7 @@ func (ec *executionContext) _OCIImage(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2643,6 +2269,7 @@ func (ec *executionContext) _PruneImagesPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2681,6 +2308,7 @@ func (ec *executionContext) _PullImagePayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2729,6 +2357,7 @@ func (ec *executionContext) _RegistryLogin(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2772,6 +2401,7 @@ func (ec *executionContext) _RemoveImagePayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2793,14 +2423,11 @@ func (ec *executionContext) marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋ
 		fc.Result = &v[i]
 		return ec.marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx context.Context, sel ast.SelectionSet, v *model.Image) graphql.Marshaler {
@@ -2829,14 +2456,11 @@ func (ec *executionContext) marshalNImageEdge2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNImageEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNImageEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageEdge(ctx context.Context, sel ast.SelectionSet, v *model.ImageEdge) graphql.Marshaler {
@@ -2857,14 +2481,11 @@ func (ec *executionContext) marshalNImageLayer2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNImageLayer2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageLayer(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNImagePort2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePort(ctx context.Context, sel ast.SelectionSet, v model.ImagePort) graphql.Marshaler {
@@ -2877,14 +2498,11 @@ func (ec *executionContext) marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNImagePort2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImagePort(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNLoginRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx context.Context, v any) (model.RegistryLogin, error) {
@@ -2992,14 +2610,11 @@ func (ec *executionContext) marshalORegistryLogin2ᚕᚖgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNRegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx context.Context, sel ast.SelectionSet, v *model.RegistryLogin) graphql.Marshaler {

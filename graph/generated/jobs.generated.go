@@ -9,7 +9,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -105,239 +104,195 @@ func (ec *executionContext) field_Job_usedVolumes_args(ctx context.Context, rawA
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_CancelJobPayload_runs = graphql.FieldInfo[*executionContext]{Object: "CancelJobPayload", ChildObject: "JobRun"}
+
 func (ec *executionContext) _CancelJobPayload_runs(ctx context.Context, field graphql.CollectedField, obj *CancelJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelJobPayload_runs(ctx, field)
-		},
+		&fieldInfo_CancelJobPayload_runs,
 		func(ctx context.Context) (any, error) {
 			return obj.Runs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobRun) graphql.Marshaler {
-			return ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelJobPayload_runs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CancelJobPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobRun(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CancelJobPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CancelJobPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CancelJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelJobPayload_revision(ctx, field)
-		},
+		&fieldInfo_CancelJobPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CancelJobPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CreateJobPayload_job = graphql.FieldInfo[*executionContext]{Object: "CreateJobPayload", ChildObject: "Job"}
 
 func (ec *executionContext) _CreateJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *CreateJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateJobPayload_job(ctx, field)
-		},
+		&fieldInfo_CreateJobPayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
-			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
-		},
+
+		ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CreateJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CreateJobPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CreateJobPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CreateJobPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CreateJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateJobPayload_revision(ctx, field)
-		},
+		&fieldInfo_CreateJobPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateJobPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Job_id = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Job_id(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_id(ctx, field)
-		},
+		&fieldInfo_Job_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, true, false, "ID")
-}
+
+var fieldInfo_Job_name = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_name(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_name(ctx, field)
-		},
+		&fieldInfo_Job_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_project = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_project(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_project(ctx, field)
-		},
+		&fieldInfo_Job_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_app = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_app(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_app(ctx, field)
-		},
+		&fieldInfo_Job_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_image = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_image(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_image(ctx, field)
-		},
+		&fieldInfo_Job_image,
 		func(ctx context.Context) (any, error) {
 			return obj.Image, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_command = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_command(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_command(ctx, field)
-		},
+		&fieldInfo_Job_command,
 		func(ctx context.Context) (any, error) {
 			return obj.Command, nil
 		},
@@ -345,7 +300,7 @@ func (ec *executionContext) _Job_command(ctx context.Context, field graphql.Coll
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "PROGRAM")
 				if err != nil {
 					var zeroVal []string
 					return zeroVal, err
@@ -354,801 +309,591 @@ func (ec *executionContext) _Job_command(ctx context.Context, field graphql.Coll
 					var zeroVal []string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_user = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_user(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_user(ctx, field)
-		},
+		&fieldInfo_Job_user,
 		func(ctx context.Context) (any, error) {
 			return obj.User, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_schedule = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_schedule(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_schedule(ctx, field)
-		},
+		&fieldInfo_Job_schedule,
 		func(ctx context.Context) (any, error) {
 			return obj.Schedule, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_schedule(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_timeZone = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_timeZone(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_timeZone(ctx, field)
-		},
+		&fieldInfo_Job_timeZone,
 		func(ctx context.Context) (any, error) {
 			return obj.TimeZone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_timeZone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_timeLimit = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Duration}
 
 func (ec *executionContext) _Job_timeLimit(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_timeLimit(ctx, field)
-		},
+		&fieldInfo_Job_timeLimit,
 		func(ctx context.Context) (any, error) {
 			return obj.TimeLimit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_timeLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Duration")
-}
+
+var fieldInfo_Job_startWithin = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Duration}
 
 func (ec *executionContext) _Job_startWithin(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_startWithin(ctx, field)
-		},
+		&fieldInfo_Job_startWithin,
 		func(ctx context.Context) (any, error) {
 			return obj.StartWithin, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_startWithin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Duration")
-}
+
+var fieldInfo_Job_retries = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Int}
 
 func (ec *executionContext) _Job_retries(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_retries(ctx, field)
-		},
+		&fieldInfo_Job_retries,
 		func(ctx context.Context) (any, error) {
 			return obj.Retries, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_retries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
-}
+
+var fieldInfo_Job_overlap = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Boolean}
 
 func (ec *executionContext) _Job_overlap(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_overlap(ctx, field)
-		},
+		&fieldInfo_Job_overlap,
 		func(ctx context.Context) (any, error) {
 			return obj.Overlap, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_overlap(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Boolean")
-}
+
+var fieldInfo_Job_cpuLimit = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Int}
 
 func (ec *executionContext) _Job_cpuLimit(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_cpuLimit(ctx, field)
-		},
+		&fieldInfo_Job_cpuLimit,
 		func(ctx context.Context) (any, error) {
 			return obj.CPULimit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
-}
+
+var fieldInfo_Job_memLimitMb = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Int}
 
 func (ec *executionContext) _Job_memLimitMb(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_memLimitMb(ctx, field)
-		},
+		&fieldInfo_Job_memLimitMb,
 		func(ctx context.Context) (any, error) {
 			return obj.MemLimitMB, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
-}
+
+var fieldInfo_Job_userNamespace = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Boolean}
 
 func (ec *executionContext) _Job_userNamespace(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_userNamespace(ctx, field)
-		},
+		&fieldInfo_Job_userNamespace,
 		func(ctx context.Context) (any, error) {
 			return obj.UserNamespace, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_userNamespace(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Boolean")
-}
+
+var fieldInfo_Job_volumes = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "VolumeMount"}
 
 func (ec *executionContext) _Job_volumes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_volumes(ctx, field)
-		},
+		&fieldInfo_Job_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeMount) graphql.Marshaler {
-			return ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeMount(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_secrets = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_secrets(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_secrets(ctx, field)
-		},
+		&fieldInfo_Job_secrets,
 		func(ctx context.Context) (any, error) {
 			return obj.Secrets, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_secrets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_secretEnv = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Map}
 
 func (ec *executionContext) _Job_secretEnv(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_secretEnv(ctx, field)
-		},
+		&fieldInfo_Job_secretEnv,
 		func(ctx context.Context) (any, error) {
 			return obj.SecretEnv, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_secretEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Map")
-}
+
+var fieldInfo_Job_envNames = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String}
 
 func (ec *executionContext) _Job_envNames(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_envNames(ctx, field)
-		},
+		&fieldInfo_Job_envNames,
 		func(ctx context.Context) (any, error) {
 			return obj.EnvNames, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
-}
+
+var fieldInfo_Job_applied = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Boolean}
 
 func (ec *executionContext) _Job_applied(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_applied(ctx, field)
-		},
+		&fieldInfo_Job_applied,
 		func(ctx context.Context) (any, error) {
 			return obj.Applied, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_applied(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Boolean")
-}
+
+var fieldInfo_Job_createdAt = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Time}
 
 func (ec *executionContext) _Job_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_createdAt(ctx, field)
-		},
+		&fieldInfo_Job_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
-}
+
+var fieldInfo_Job_nextAt = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Time}
 
 func (ec *executionContext) _Job_nextAt(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_nextAt(ctx, field)
-		},
+		&fieldInfo_Job_nextAt,
 		func(ctx context.Context) (any, error) {
 			return obj.NextAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_nextAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
-}
+
+var fieldInfo_Job_nextTimes = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Time}
 
 func (ec *executionContext) _Job_nextTimes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_nextTimes(ctx, field)
-		},
+		&fieldInfo_Job_nextTimes,
 		func(ctx context.Context) (any, error) {
 			return obj.NextTimes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []time.Time) graphql.Marshaler {
-			return ec.marshalNTime2ᚕtimeᚐTimeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTime2ᚕtimeᚐTimeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_nextTimes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
-}
+
+var fieldInfo_Job_runCount = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_Int}
 
 func (ec *executionContext) _Job_runCount(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_runCount(ctx, field)
-		},
+		&fieldInfo_Job_runCount,
 		func(ctx context.Context) (any, error) {
 			return obj.RunCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_runCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
-}
+
+var fieldInfo_Job_lastRun = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "JobRun"}
 
 func (ec *executionContext) _Job_lastRun(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_lastRun(ctx, field)
-		},
+		&fieldInfo_Job_lastRun,
 		func(ctx context.Context) (any, error) {
 			return obj.LastRun, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
-			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
-		},
+
+		ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_lastRun(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobRun(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_runs = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "JobRun", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_runs(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_runs(ctx, field)
-		},
+		&fieldInfo_Job_runs,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().Runs(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobRun) graphql.Marshaler {
-			return ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_runs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobRun(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_warnings = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "Warning", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_warnings(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_warnings(ctx, field)
-		},
+		&fieldInfo_Job_warnings,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().Warnings(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_inProject = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_inProject(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_inProject(ctx, field)
-		},
+		&fieldInfo_Job_inProject,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().InProject(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_inProject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_ofApp = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "App", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_ofApp(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_ofApp(ctx, field)
-		},
+		&fieldInfo_Job_ofApp,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().OfApp(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
+
+		ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_ofApp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_usedImage = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "Image", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_usedImage(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_usedImage(ctx, field)
-		},
+		&fieldInfo_Job_usedImage,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().UsedImage(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Image) graphql.Marshaler {
-			return ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, selections, v)
-		},
+
+		ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Job_usedImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Image(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_usedSecrets = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "SecretConnection", Args: (*executionContext).field_Job_usedSecrets_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_usedSecrets(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_usedSecrets(ctx, field)
-		},
+		&fieldInfo_Job_usedSecrets,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Job().UsedSecrets(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
-			return ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx, selections, v)
-		},
+
+		ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_usedSecrets(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_SecretConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Job_usedSecrets_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_usedVolumes = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "VolumeConnection", Args: (*executionContext).field_Job_usedVolumes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_usedVolumes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_usedVolumes(ctx, field)
-		},
+		&fieldInfo_Job_usedVolumes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Job().UsedVolumes(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeConnection) graphql.Marshaler {
-			return ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_usedVolumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Job_usedVolumes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_changes = graphql.FieldInfo[*executionContext]{Object: "Job", ChildObject: "Change", Args: (*executionContext).field_Job_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_changes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_changes(ctx, field)
-		},
+		&fieldInfo_Job_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Job().Changes(ctx, obj, fc.Args["first"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Change) graphql.Marshaler {
-			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Job",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Job_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Job_settingsVersion = graphql.FieldInfo[*executionContext]{Object: "Job", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Job_settingsVersion(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Job_settingsVersion(ctx, field)
-		},
+		&fieldInfo_Job_settingsVersion,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Job().SettingsVersion(ctx, obj)
 		},
@@ -1156,7 +901,7 @@ func (ec *executionContext) _Job_settingsVersion(ctx context.Context, field grap
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				keep, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "NOTHING")
+				arg0, err := ec.unmarshalNKeptPart2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐKeptPart(ctx, "NOTHING")
 				if err != nil {
 					var zeroVal string
 					return zeroVal, err
@@ -1165,1201 +910,957 @@ func (ec *executionContext) _Job_settingsVersion(ctx context.Context, field grap
 					var zeroVal string
 					return zeroVal, errors.New("directive sensitive is not implemented")
 				}
-				return ec.Directives.Sensitive(ctx, obj, directive0, keep)
+				return ec.Directives.Sensitive(ctx, obj, directive0, arg0)
 			}
 
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Job_settingsVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Job", field, true, true, "String")
-}
+
+var fieldInfo_JobChange_type = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_EventType}
 
 func (ec *executionContext) _JobChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_type(ctx, field)
-		},
+		&fieldInfo_JobChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "EventType")
-}
+
+var fieldInfo_JobChange_cursor = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _JobChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_cursor(ctx, field)
-		},
+		&fieldInfo_JobChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_JobChange_revision = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_Int64}
 
 func (ec *executionContext) _JobChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_revision(ctx, field)
-		},
+		&fieldInfo_JobChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Int64")
-}
+
+var fieldInfo_JobChange_at = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_Time}
 
 func (ec *executionContext) _JobChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_at(ctx, field)
-		},
+		&fieldInfo_JobChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Time")
-}
+
+var fieldInfo_JobChange_kind = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _JobChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_kind(ctx, field)
-		},
+		&fieldInfo_JobChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_JobChange_objectId = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_ID}
 
 func (ec *executionContext) _JobChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_objectId(ctx, field)
-		},
+		&fieldInfo_JobChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "ID")
-}
+
+var fieldInfo_JobChange_reason = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_String}
 
 func (ec *executionContext) _JobChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_reason(ctx, field)
-		},
+		&fieldInfo_JobChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
-}
+
+var fieldInfo_JobChange_actor = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_String}
 
 func (ec *executionContext) _JobChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_actor(ctx, field)
-		},
+		&fieldInfo_JobChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
-}
+
+var fieldInfo_JobChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_ID}
 
 func (ec *executionContext) _JobChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_actorKey(ctx, field)
-		},
+		&fieldInfo_JobChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "ID")
-}
+
+var fieldInfo_JobChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_String}
 
 func (ec *executionContext) _JobChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_JobChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
-}
+
+var fieldInfo_JobChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_String}
 
 func (ec *executionContext) _JobChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_JobChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
-}
+
+var fieldInfo_JobChange_status = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_String}
 
 func (ec *executionContext) _JobChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_status(ctx, field)
-		},
+		&fieldInfo_JobChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
-}
+
+var fieldInfo_JobChange_left = graphql.FieldInfo[*executionContext]{Object: "JobChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _JobChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_left(ctx, field)
-		},
+		&fieldInfo_JobChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_JobChange_job = graphql.FieldInfo[*executionContext]{Object: "JobChange", ChildObject: "Job", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JobChange_job(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_job(ctx, field)
-		},
+		&fieldInfo_JobChange_job,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JobChange().Job(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
-			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
-		},
+
+		ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobChange_run = graphql.FieldInfo[*executionContext]{Object: "JobChange", ChildObject: "JobRun", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JobChange_run(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobChange_run(ctx, field)
-		},
+		&fieldInfo_JobChange_run,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JobChange().Run(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
-			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
-		},
+
+		ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobChange_run(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobRun(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobConnection_edges = graphql.FieldInfo[*executionContext]{Object: "JobConnection", ChildObject: "JobEdge"}
 
 func (ec *executionContext) _JobConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobConnection_edges(ctx, field)
-		},
+		&fieldInfo_JobConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobEdge) graphql.Marshaler {
-			return ec.marshalNJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "JobConnection", ChildObject: "Job", IsMethod: true}
 
 func (ec *executionContext) _JobConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobConnection_nodes(ctx, field)
-		},
+		&fieldInfo_JobConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Job) graphql.Marshaler {
-			return ec.marshalNJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "JobConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _JobConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_JobConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "JobConnection", Child: childFields_Int}
 
 func (ec *executionContext) _JobConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_JobConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobConnection", field, false, false, "Int")
-}
+
+var fieldInfo_JobEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "JobEdge", Child: childFields_String}
 
 func (ec *executionContext) _JobEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.JobEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobEdge_cursor(ctx, field)
-		},
+		&fieldInfo_JobEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobEdge", field, false, false, "String")
-}
+
+var fieldInfo_JobEdge_node = graphql.FieldInfo[*executionContext]{Object: "JobEdge", ChildObject: "Job"}
 
 func (ec *executionContext) _JobEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.JobEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobEdge_node(ctx, field)
-		},
+		&fieldInfo_JobEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
-			return ec.marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
-		},
+
+		ec.marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobRun_id = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _JobRun_id(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_id(ctx, field)
-		},
+		&fieldInfo_JobRun_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, true, false, "ID")
-}
+
+var fieldInfo_JobRun_job = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_String}
 
 func (ec *executionContext) _JobRun_job(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_job(ctx, field)
-		},
+		&fieldInfo_JobRun_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
-}
+
+var fieldInfo_JobRun_number = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Int}
 
 func (ec *executionContext) _JobRun_number(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_number(ctx, field)
-		},
+		&fieldInfo_JobRun_number,
 		func(ctx context.Context) (any, error) {
 			return obj.Number, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
-}
+
+var fieldInfo_JobRun_status = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_JobRunStatus}
 
 func (ec *executionContext) _JobRun_status(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_status(ctx, field)
-		},
+		&fieldInfo_JobRun_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.JobRunStatus) graphql.Marshaler {
-			return ec.marshalNJobRunStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunStatus(ctx, selections, v)
-		},
+
+		ec.marshalNJobRunStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "JobRunStatus")
-}
+
+var fieldInfo_JobRun_statusReason = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_String}
 
 func (ec *executionContext) _JobRun_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_statusReason(ctx, field)
-		},
+		&fieldInfo_JobRun_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
-}
+
+var fieldInfo_JobRun_actor = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_String}
 
 func (ec *executionContext) _JobRun_actor(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_actor(ctx, field)
-		},
+		&fieldInfo_JobRun_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
-}
+
+var fieldInfo_JobRun_dueAt = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Time}
 
 func (ec *executionContext) _JobRun_dueAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_dueAt(ctx, field)
-		},
+		&fieldInfo_JobRun_dueAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DueAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_dueAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
-}
+
+var fieldInfo_JobRun_times = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Int}
 
 func (ec *executionContext) _JobRun_times(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_times(ctx, field)
-		},
+		&fieldInfo_JobRun_times,
 		func(ctx context.Context) (any, error) {
 			return obj.Times, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_times(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
-}
+
+var fieldInfo_JobRun_attempts = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Int}
 
 func (ec *executionContext) _JobRun_attempts(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_attempts(ctx, field)
-		},
+		&fieldInfo_JobRun_attempts,
 		func(ctx context.Context) (any, error) {
 			return obj.Attempts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
-}
+
+var fieldInfo_JobRun_startedAt = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Time}
 
 func (ec *executionContext) _JobRun_startedAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_startedAt(ctx, field)
-		},
+		&fieldInfo_JobRun_startedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.StartedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
-}
+
+var fieldInfo_JobRun_endedAt = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Time}
 
 func (ec *executionContext) _JobRun_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_endedAt(ctx, field)
-		},
+		&fieldInfo_JobRun_endedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.EndedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
-}
+
+var fieldInfo_JobRun_retryAt = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Time}
 
 func (ec *executionContext) _JobRun_retryAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_retryAt(ctx, field)
-		},
+		&fieldInfo_JobRun_retryAt,
 		func(ctx context.Context) (any, error) {
 			return obj.RetryAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_retryAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
-}
+
+var fieldInfo_JobRun_serviceId = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_ID}
 
 func (ec *executionContext) _JobRun_serviceId(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_serviceId(ctx, field)
-		},
+		&fieldInfo_JobRun_serviceId,
 		func(ctx context.Context) (any, error) {
 			return obj.ServiceID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_serviceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "ID")
-}
+
+var fieldInfo_JobRun_nodeId = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_ID}
 
 func (ec *executionContext) _JobRun_nodeId(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_nodeId(ctx, field)
-		},
+		&fieldInfo_JobRun_nodeId,
 		func(ctx context.Context) (any, error) {
 			return obj.NodeID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "ID")
-}
+
+var fieldInfo_JobRun_exitCode = graphql.FieldInfo[*executionContext]{Object: "JobRun", Child: childFields_Int}
 
 func (ec *executionContext) _JobRun_exitCode(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_exitCode(ctx, field)
-		},
+		&fieldInfo_JobRun_exitCode,
 		func(ctx context.Context) (any, error) {
 			return obj.ExitCode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
-}
+
+var fieldInfo_JobRun_ofJob = graphql.FieldInfo[*executionContext]{Object: "JobRun", ChildObject: "Job", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JobRun_ofJob(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_ofJob(ctx, field)
-		},
+		&fieldInfo_JobRun_ofJob,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JobRun().OfJob(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
-			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
-		},
+
+		ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_ofJob(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobRun",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobRun_service = graphql.FieldInfo[*executionContext]{Object: "JobRun", ChildObject: "Service", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JobRun_service(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_service(ctx, field)
-		},
+		&fieldInfo_JobRun_service,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JobRun().Service(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
-			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
-		},
+
+		ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobRun",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Service(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_JobRun_node = graphql.FieldInfo[*executionContext]{Object: "JobRun", ChildObject: "Node", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _JobRun_node(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_JobRun_node(ctx, field)
-		},
+		&fieldInfo_JobRun_node,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.JobRun().Node(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Node) graphql.Marshaler {
-			return ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx, selections, v)
-		},
+
+		ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_JobRun_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "JobRun",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Node(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_PlannedJob_name = graphql.FieldInfo[*executionContext]{Object: "PlannedJob", Child: childFields_String}
 
 func (ec *executionContext) _PlannedJob_name(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedJob_name(ctx, field)
-		},
+		&fieldInfo_PlannedJob_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedJob_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "String")
-}
+
+var fieldInfo_PlannedJob_action = graphql.FieldInfo[*executionContext]{Object: "PlannedJob", Child: childFields_AppAction}
 
 func (ec *executionContext) _PlannedJob_action(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedJob_action(ctx, field)
-		},
+		&fieldInfo_PlannedJob_action,
 		func(ctx context.Context) (any, error) {
 			return obj.Action, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.AppAction) graphql.Marshaler {
-			return ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx, selections, v)
-		},
+
+		ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedJob_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "AppAction")
-}
+
+var fieldInfo_PlannedJob_nextTimes = graphql.FieldInfo[*executionContext]{Object: "PlannedJob", Child: childFields_Time}
 
 func (ec *executionContext) _PlannedJob_nextTimes(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedJob_nextTimes(ctx, field)
-		},
+		&fieldInfo_PlannedJob_nextTimes,
 		func(ctx context.Context) (any, error) {
 			return obj.NextTimes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []time.Time) graphql.Marshaler {
-			return ec.marshalNTime2ᚕtimeᚐTimeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTime2ᚕtimeᚐTimeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedJob_nextTimes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "Time")
-}
+
+var fieldInfo_PlannedJob_timeZone = graphql.FieldInfo[*executionContext]{Object: "PlannedJob", Child: childFields_String}
 
 func (ec *executionContext) _PlannedJob_timeZone(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedJob_timeZone(ctx, field)
-		},
+		&fieldInfo_PlannedJob_timeZone,
 		func(ctx context.Context) (any, error) {
 			return obj.TimeZone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedJob_timeZone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "String")
-}
+
+var fieldInfo_RemoveJobPayload_job = graphql.FieldInfo[*executionContext]{Object: "RemoveJobPayload", ChildObject: "Job"}
 
 func (ec *executionContext) _RemoveJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *RemoveJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveJobPayload_job(ctx, field)
-		},
+		&fieldInfo_RemoveJobPayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
-			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
-		},
+
+		ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveJobPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Job(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveJobPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveJobPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveJobPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveJobPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveJobPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RunJobPayload_run = graphql.FieldInfo[*executionContext]{Object: "RunJobPayload", ChildObject: "JobRun"}
 
 func (ec *executionContext) _RunJobPayload_run(ctx context.Context, field graphql.CollectedField, obj *RunJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RunJobPayload_run(ctx, field)
-		},
+		&fieldInfo_RunJobPayload_run,
 		func(ctx context.Context) (any, error) {
 			return obj.Run, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
-			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
-		},
+
+		ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RunJobPayload_run(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RunJobPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobRun(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RunJobPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RunJobPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RunJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RunJobPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RunJobPayload_revision(ctx, field)
-		},
+		&fieldInfo_RunJobPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_RunJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RunJobPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -2762,6 +2263,7 @@ func (ec *executionContext) _CancelJobPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2800,6 +2302,7 @@ func (ec *executionContext) _CreateJobPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3003,6 +2506,7 @@ func (ec *executionContext) _Job(ctx context.Context, sel ast.SelectionSet, obj 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3106,6 +2610,7 @@ func (ec *executionContext) _JobChange(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3154,6 +2659,7 @@ func (ec *executionContext) _JobConnection(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3192,6 +2698,7 @@ func (ec *executionContext) _JobEdge(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3310,6 +2817,7 @@ func (ec *executionContext) _JobRun(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3358,6 +2866,7 @@ func (ec *executionContext) _PlannedJob(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3396,6 +2905,7 @@ func (ec *executionContext) _RemoveJobPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3434,6 +2944,7 @@ func (ec *executionContext) _RunJobPayload(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3465,14 +2976,11 @@ func (ec *executionContext) marshalNJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 		fc.Result = &v[i]
 		return ec.marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx context.Context, sel ast.SelectionSet, v *model.Job) graphql.Marshaler {
@@ -3497,14 +3005,11 @@ func (ec *executionContext) marshalNJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdge(ctx context.Context, sel ast.SelectionSet, v *model.JobEdge) graphql.Marshaler {
@@ -3526,14 +3031,11 @@ func (ec *executionContext) marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx context.Context, sel ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
@@ -3569,14 +3071,11 @@ func (ec *executionContext) marshalNPlannedJob2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNPlannedJob2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJob(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNRemoveJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveJobInput(ctx context.Context, v any) (RemoveJobInput, error) {

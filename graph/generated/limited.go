@@ -14,16 +14,18 @@ import (
 //
 // This function is in the generated package because it needs gqlgen's unexported functions for the root types.
 func NewLimitedSchema(config Config) graphql.ExecutableSchema {
-	return limitedSchema{NewExecutableSchema(config).(*executableSchema)}
+	return limitedSchema{NewExecutableSchema(config)}
 }
 
-type limitedSchema struct{ *executableSchema }
+// limitedSchema embeds the interface to hide the method VariableCoercer. With that method, gqlgen decodes each scalar of
+// a variable twice, and a wrong scalar fails the whole request instead of its field.
+type limitedSchema struct{ graphql.ExecutableSchema }
 
 // Exec implements graphql.ExecutableSchema. It sends no further responses for @defer: gqlgen defers only fields that it
 // resolves concurrently, and muster's plugin turns that off.
 func (s limitedSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 	request := graphql.GetOperationContext(ctx)
-	execution := newExecutionContext(request, s.executableSchema, nil)
+	execution := newExecutionContext(request, s.ExecutableSchema.(*executableSchema), nil)
 	fields := request.Operation.SelectionSet
 
 	var next func(context.Context) graphql.Marshaler

@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -28,1079 +27,884 @@ type ProjectMoveChangeResolver interface {
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_CancelProjectMovePayload_move = graphql.FieldInfo[*executionContext]{Object: "CancelProjectMovePayload", ChildObject: "ProjectMove"}
+
 func (ec *executionContext) _CancelProjectMovePayload_move(ctx context.Context, field graphql.CollectedField, obj *CancelProjectMovePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelProjectMovePayload_move(ctx, field)
-		},
+		&fieldInfo_CancelProjectMovePayload_move,
 		func(ctx context.Context) (any, error) {
 			return obj.Move, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
-			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
-		},
+
+		ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CancelProjectMovePayload_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CancelProjectMovePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectMove(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CancelProjectMovePayload_revision = graphql.FieldInfo[*executionContext]{Object: "CancelProjectMovePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CancelProjectMovePayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelProjectMovePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelProjectMovePayload_revision(ctx, field)
-		},
+		&fieldInfo_CancelProjectMovePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelProjectMovePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CancelProjectMovePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_MoveInstancePayload_move = graphql.FieldInfo[*executionContext]{Object: "MoveInstancePayload", ChildObject: "ProjectMove"}
 
 func (ec *executionContext) _MoveInstancePayload_move(ctx context.Context, field graphql.CollectedField, obj *MoveInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MoveInstancePayload_move(ctx, field)
-		},
+		&fieldInfo_MoveInstancePayload_move,
 		func(ctx context.Context) (any, error) {
 			return obj.Move, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
-			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
-		},
+
+		ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_MoveInstancePayload_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "MoveInstancePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectMove(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_MoveInstancePayload_revision = graphql.FieldInfo[*executionContext]{Object: "MoveInstancePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _MoveInstancePayload_revision(ctx context.Context, field graphql.CollectedField, obj *MoveInstancePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MoveInstancePayload_revision(ctx, field)
-		},
+		&fieldInfo_MoveInstancePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MoveInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MoveInstancePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_MoveProjectPayload_move = graphql.FieldInfo[*executionContext]{Object: "MoveProjectPayload", ChildObject: "ProjectMove"}
 
 func (ec *executionContext) _MoveProjectPayload_move(ctx context.Context, field graphql.CollectedField, obj *MoveProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MoveProjectPayload_move(ctx, field)
-		},
+		&fieldInfo_MoveProjectPayload_move,
 		func(ctx context.Context) (any, error) {
 			return obj.Move, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
-			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
-		},
+
+		ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_MoveProjectPayload_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "MoveProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectMove(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_MoveProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "MoveProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _MoveProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *MoveProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MoveProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_MoveProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MoveProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MoveProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_MovedReplica_appId = graphql.FieldInfo[*executionContext]{Object: "MovedReplica", Child: childFields_ID}
 
 func (ec *executionContext) _MovedReplica_appId(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedReplica_appId(ctx, field)
-		},
+		&fieldInfo_MovedReplica_appId,
 		func(ctx context.Context) (any, error) {
 			return obj.AppID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OwnerID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOwnerID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedReplica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "ID")
-}
+
+var fieldInfo_MovedReplica_number = graphql.FieldInfo[*executionContext]{Object: "MovedReplica", Child: childFields_Int}
 
 func (ec *executionContext) _MovedReplica_number(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedReplica_number(ctx, field)
-		},
+		&fieldInfo_MovedReplica_number,
 		func(ctx context.Context) (any, error) {
 			return obj.Number, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedReplica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "Int")
-}
+
+var fieldInfo_MovedReplica_name = graphql.FieldInfo[*executionContext]{Object: "MovedReplica", Child: childFields_String}
 
 func (ec *executionContext) _MovedReplica_name(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedReplica_name(ctx, field)
-		},
+		&fieldInfo_MovedReplica_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedReplica_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "String")
-}
+
+var fieldInfo_MovedReplica_from = graphql.FieldInfo[*executionContext]{Object: "MovedReplica", Child: childFields_ID}
 
 func (ec *executionContext) _MovedReplica_from(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedReplica_from(ctx, field)
-		},
+		&fieldInfo_MovedReplica_from,
 		func(ctx context.Context) (any, error) {
 			return obj.From, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedReplica_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "ID")
-}
+
+var fieldInfo_MovedVolume_name = graphql.FieldInfo[*executionContext]{Object: "MovedVolume", Child: childFields_String}
 
 func (ec *executionContext) _MovedVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedVolume_name(ctx, field)
-		},
+		&fieldInfo_MovedVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "String")
-}
+
+var fieldInfo_MovedVolume_from = graphql.FieldInfo[*executionContext]{Object: "MovedVolume", Child: childFields_ID}
 
 func (ec *executionContext) _MovedVolume_from(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedVolume_from(ctx, field)
-		},
+		&fieldInfo_MovedVolume_from,
 		func(ctx context.Context) (any, error) {
 			return obj.From, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedVolume_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "ID")
-}
+
+var fieldInfo_MovedVolume_size = graphql.FieldInfo[*executionContext]{Object: "MovedVolume", Child: childFields_Int64}
 
 func (ec *executionContext) _MovedVolume_size(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedVolume_size(ctx, field)
-		},
+		&fieldInfo_MovedVolume_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int64) graphql.Marshaler {
-			return ec.marshalOInt642ᚖint64(ctx, selections, v)
-		},
+
+		ec.marshalOInt642ᚖint64,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_MovedVolume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "Int64")
-}
+
+var fieldInfo_MovedVolume_keptAs = graphql.FieldInfo[*executionContext]{Object: "MovedVolume", Child: childFields_String}
 
 func (ec *executionContext) _MovedVolume_keptAs(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_MovedVolume_keptAs(ctx, field)
-		},
+		&fieldInfo_MovedVolume_keptAs,
 		func(ctx context.Context) (any, error) {
 			return obj.KeptAs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_MovedVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMove_id = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _ProjectMove_id(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_id(ctx, field)
-		},
+		&fieldInfo_ProjectMove_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
-			return ec.marshalOID2ᚖstring(ctx, selections, v)
-		},
+
+		ec.marshalOID2ᚖstring,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, true, false, "ID")
-}
+
+var fieldInfo_ProjectMove_project = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMove_project(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_project(ctx, field)
-		},
+		&fieldInfo_ProjectMove_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMove_to = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectMove_to(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_to(ctx, field)
-		},
+		&fieldInfo_ProjectMove_to,
 		func(ctx context.Context) (any, error) {
 			return obj.To, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectMove_from = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectMove_from(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_from(ctx, field)
-		},
+		&fieldInfo_ProjectMove_from,
 		func(ctx context.Context) (any, error) {
 			return obj.From, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectMove_status = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_ProjectMoveStatus}
 
 func (ec *executionContext) _ProjectMove_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_status(ctx, field)
-		},
+		&fieldInfo_ProjectMove_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ProjectMoveStatus) graphql.Marshaler {
-			return ec.marshalNProjectMoveStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMoveStatus(ctx, selections, v)
-		},
+
+		ec.marshalNProjectMoveStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMoveStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ProjectMoveStatus")
-}
+
+var fieldInfo_ProjectMove_statusReason = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMove_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_statusReason(ctx, field)
-		},
+		&fieldInfo_ProjectMove_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMove_replicas = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", ChildObject: "MovedReplica"}
 
 func (ec *executionContext) _ProjectMove_replicas(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_replicas(ctx, field)
-		},
+		&fieldInfo_ProjectMove_replicas,
 		func(ctx context.Context) (any, error) {
 			return obj.Replicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.MovedReplica) graphql.Marshaler {
-			return ec.marshalNMovedReplica2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplicaᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNMovedReplica2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplicaᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectMove",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_MovedReplica(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectMove_volumes = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", ChildObject: "MovedVolume"}
 
 func (ec *executionContext) _ProjectMove_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_volumes(ctx, field)
-		},
+		&fieldInfo_ProjectMove_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.MovedVolume) graphql.Marshaler {
-			return ec.marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectMove",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_MovedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectMove_warnings = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", ChildObject: "Warning"}
 
 func (ec *executionContext) _ProjectMove_warnings(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_warnings(ctx, field)
-		},
+		&fieldInfo_ProjectMove_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectMove",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectMove_transferred = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Int64}
 
 func (ec *executionContext) _ProjectMove_transferred(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_transferred(ctx, field)
-		},
+		&fieldInfo_ProjectMove_transferred,
 		func(ctx context.Context) (any, error) {
 			return obj.Transferred, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_transferred(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Int64")
-}
+
+var fieldInfo_ProjectMove_createdAt = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMove_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_createdAt(ctx, field)
-		},
+		&fieldInfo_ProjectMove_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMove_stoppingAt = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMove_stoppingAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_stoppingAt(ctx, field)
-		},
+		&fieldInfo_ProjectMove_stoppingAt,
 		func(ctx context.Context) (any, error) {
 			return obj.StoppingAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_stoppingAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMove_stoppedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMove_stoppedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_stoppedAt(ctx, field)
-		},
+		&fieldInfo_ProjectMove_stoppedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.StoppedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_stoppedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMove_switchedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMove_switchedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_switchedAt(ctx, field)
-		},
+		&fieldInfo_ProjectMove_switchedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.SwitchedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_switchedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMove_endedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMove_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_endedAt(ctx, field)
-		},
+		&fieldInfo_ProjectMove_endedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.EndedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMove_instance = graphql.FieldInfo[*executionContext]{Object: "ProjectMove", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectMove_instance(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMove_instance(ctx, field)
-		},
+		&fieldInfo_ProjectMove_instance,
 		func(ctx context.Context) (any, error) {
 			return obj.Instance, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.InstanceID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMove_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectMoveChange_type = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_EventType}
 
 func (ec *executionContext) _ProjectMoveChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_type(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "EventType")
-}
+
+var fieldInfo_ProjectMoveChange_cursor = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _ProjectMoveChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_cursor(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_ProjectMoveChange_revision = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_Int64}
 
 func (ec *executionContext) _ProjectMoveChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_revision(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Int64")
-}
+
+var fieldInfo_ProjectMoveChange_at = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectMoveChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_at(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectMoveChange_kind = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _ProjectMoveChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_kind(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_ProjectMoveChange_objectId = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectMoveChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_objectId(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectMoveChange_reason = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMoveChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_reason(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMoveChange_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMoveChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_actor(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMoveChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectMoveChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_actorKey(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectMoveChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMoveChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMoveChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMoveChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMoveChange_status = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectMoveChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_status(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectMoveChange_left = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectMoveChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_left(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectMoveChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectMoveChange_move = graphql.FieldInfo[*executionContext]{Object: "ProjectMoveChange", ChildObject: "ProjectMove", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _ProjectMoveChange_move(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectMoveChange_move(ctx, field)
-		},
+		&fieldInfo_ProjectMoveChange_move,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.ProjectMoveChange().Move(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
-			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
-		},
+
+		ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove,
 		true,
 		false,
 	)
-}
-func (ec *executionContext) fieldContext_ProjectMoveChange_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectMoveChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectMove(ctx, field)
-		},
-	}
-	return fc, nil
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -1253,6 +1057,7 @@ func (ec *executionContext) _CancelProjectMovePayload(ctx context.Context, sel a
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1291,6 +1096,7 @@ func (ec *executionContext) _MoveInstancePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1329,6 +1135,7 @@ func (ec *executionContext) _MoveProjectPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1377,6 +1184,7 @@ func (ec *executionContext) _MovedReplica(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1425,6 +1233,7 @@ func (ec *executionContext) _MovedVolume(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1533,6 +1342,7 @@ func (ec *executionContext) _ProjectMove(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1631,6 +1441,7 @@ func (ec *executionContext) _ProjectMoveChange(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1671,14 +1482,11 @@ func (ec *executionContext) marshalNMovedReplica2ᚕgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNMovedReplica2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplica(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNMovedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolume(ctx context.Context, sel ast.SelectionSet, v model.MovedVolume) graphql.Marshaler {
@@ -1691,14 +1499,11 @@ func (ec *executionContext) marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNMovedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx context.Context, sel ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
@@ -1754,14 +1559,11 @@ func (ec *executionContext) marshalOProjectMove2ᚕᚖgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx context.Context, sel ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {

@@ -23,564 +23,444 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AllowProjectPayload_project = graphql.FieldInfo[*executionContext]{Object: "AllowProjectPayload", ChildObject: "Project"}
+
 func (ec *executionContext) _AllowProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *AllowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AllowProjectPayload_project(ctx, field)
-		},
+		&fieldInfo_AllowProjectPayload_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AllowProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AllowProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AllowProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "AllowProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _AllowProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *AllowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AllowProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_AllowProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AllowProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AllowProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CloseProjectPayload_project = graphql.FieldInfo[*executionContext]{Object: "CloseProjectPayload", ChildObject: "Project"}
 
 func (ec *executionContext) _CloseProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *CloseProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CloseProjectPayload_project(ctx, field)
-		},
+		&fieldInfo_CloseProjectPayload_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CloseProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CloseProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CloseProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CloseProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CloseProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CloseProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CloseProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_CloseProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CloseProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CloseProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Forwarding_mode = graphql.FieldInfo[*executionContext]{Object: "Forwarding", Child: childFields_ForwardingMode}
 
 func (ec *executionContext) _Forwarding_mode(ctx context.Context, field graphql.CollectedField, obj *model.Forwarding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Forwarding_mode(ctx, field)
-		},
+		&fieldInfo_Forwarding_mode,
 		func(ctx context.Context) (any, error) {
 			return obj.Mode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ForwardingMode) graphql.Marshaler {
-			return ec.marshalNForwardingMode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐForwardingMode(ctx, selections, v)
-		},
+
+		ec.marshalNForwardingMode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐForwardingMode,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Forwarding_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Forwarding", field, false, false, "ForwardingMode")
-}
+
+var fieldInfo_Forwarding_routers = graphql.FieldInfo[*executionContext]{Object: "Forwarding", Child: childFields_String}
 
 func (ec *executionContext) _Forwarding_routers(ctx context.Context, field graphql.CollectedField, obj *model.Forwarding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Forwarding_routers(ctx, field)
-		},
+		&fieldInfo_Forwarding_routers,
 		func(ctx context.Context) (any, error) {
 			return obj.Routers, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Forwarding_routers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Forwarding", field, false, false, "String")
-}
+
+var fieldInfo_Forwarding_notice = graphql.FieldInfo[*executionContext]{Object: "Forwarding", Child: childFields_String}
 
 func (ec *executionContext) _Forwarding_notice(ctx context.Context, field graphql.CollectedField, obj *model.Forwarding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Forwarding_notice(ctx, field)
-		},
+		&fieldInfo_Forwarding_notice,
 		func(ctx context.Context) (any, error) {
 			return obj.Notice, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Forwarding_notice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Forwarding", field, false, false, "String")
-}
+
+var fieldInfo_IsolateProjectPayload_project = graphql.FieldInfo[*executionContext]{Object: "IsolateProjectPayload", ChildObject: "Project"}
 
 func (ec *executionContext) _IsolateProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *IsolateProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IsolateProjectPayload_project(ctx, field)
-		},
+		&fieldInfo_IsolateProjectPayload_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_IsolateProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "IsolateProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_IsolateProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "IsolateProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _IsolateProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *IsolateProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_IsolateProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_IsolateProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_IsolateProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("IsolateProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Link_kind = graphql.FieldInfo[*executionContext]{Object: "Link", Child: childFields_LinkKind}
 
 func (ec *executionContext) _Link_kind(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Link_kind(ctx, field)
-		},
+		&fieldInfo_Link_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.LinkKind) graphql.Marshaler {
-			return ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx, selections, v)
-		},
+
+		ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Link_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Link", field, false, false, "LinkKind")
-}
+
+var fieldInfo_Link_status = graphql.FieldInfo[*executionContext]{Object: "Link", Child: childFields_LinkStatus}
 
 func (ec *executionContext) _Link_status(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Link_status(ctx, field)
-		},
+		&fieldInfo_Link_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.LinkStatus) graphql.Marshaler {
-			return ec.marshalNLinkStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkStatus(ctx, selections, v)
-		},
+
+		ec.marshalNLinkStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Link_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Link", field, false, false, "LinkStatus")
-}
+
+var fieldInfo_Link_text = graphql.FieldInfo[*executionContext]{Object: "Link", Child: childFields_String}
 
 func (ec *executionContext) _Link_text(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Link_text(ctx, field)
-		},
+		&fieldInfo_Link_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Link_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Link", field, false, false, "String")
-}
+
+var fieldInfo_Link_advice = graphql.FieldInfo[*executionContext]{Object: "Link", Child: childFields_String}
 
 func (ec *executionContext) _Link_advice(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Link_advice(ctx, field)
-		},
+		&fieldInfo_Link_advice,
 		func(ctx context.Context) (any, error) {
 			return obj.Advice, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Link_advice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Link", field, false, false, "String")
-}
+
+var fieldInfo_OpenProjectPayload_project = graphql.FieldInfo[*executionContext]{Object: "OpenProjectPayload", ChildObject: "Project"}
 
 func (ec *executionContext) _OpenProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *OpenProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OpenProjectPayload_project(ctx, field)
-		},
+		&fieldInfo_OpenProjectPayload_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_OpenProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "OpenProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_OpenProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "OpenProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _OpenProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *OpenProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OpenProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_OpenProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OpenProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OpenProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ProjectNetwork_name = graphql.FieldInfo[*executionContext]{Object: "ProjectNetwork", Child: childFields_String}
 
 func (ec *executionContext) _ProjectNetwork_name(ctx context.Context, field graphql.CollectedField, obj *model.ProjectNetwork) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectNetwork_name(ctx, field)
-		},
+		&fieldInfo_ProjectNetwork_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectNetwork_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectNetwork", field, false, false, "String")
-}
+
+var fieldInfo_ProjectNetwork_apps = graphql.FieldInfo[*executionContext]{Object: "ProjectNetwork", Child: childFields_String}
 
 func (ec *executionContext) _ProjectNetwork_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectNetwork) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectNetwork_apps(ctx, field)
-		},
+		&fieldInfo_ProjectNetwork_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectNetwork_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectNetwork", field, false, false, "String")
-}
+
+var fieldInfo_Reach_reachable = graphql.FieldInfo[*executionContext]{Object: "Reach", Child: childFields_Boolean}
 
 func (ec *executionContext) _Reach_reachable(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Reach_reachable(ctx, field)
-		},
+		&fieldInfo_Reach_reachable,
 		func(ctx context.Context) (any, error) {
 			return obj.Reachable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Reach_reachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Reach", field, false, false, "Boolean")
-}
+
+var fieldInfo_Reach_summary = graphql.FieldInfo[*executionContext]{Object: "Reach", Child: childFields_String}
 
 func (ec *executionContext) _Reach_summary(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Reach_summary(ctx, field)
-		},
+		&fieldInfo_Reach_summary,
 		func(ctx context.Context) (any, error) {
 			return obj.Summary, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Reach_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Reach", field, false, false, "String")
-}
+
+var fieldInfo_Reach_links = graphql.FieldInfo[*executionContext]{Object: "Reach", ChildObject: "Link"}
 
 func (ec *executionContext) _Reach_links(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Reach_links(ctx, field)
-		},
+		&fieldInfo_Reach_links,
 		func(ctx context.Context) (any, error) {
 			return obj.Links, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Link) graphql.Marshaler {
-			return ec.marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Reach_links(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Reach",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Link(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SetForwardingPayload_forwarding = graphql.FieldInfo[*executionContext]{Object: "SetForwardingPayload", ChildObject: "Forwarding"}
 
 func (ec *executionContext) _SetForwardingPayload_forwarding(ctx context.Context, field graphql.CollectedField, obj *SetForwardingPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetForwardingPayload_forwarding(ctx, field)
-		},
+		&fieldInfo_SetForwardingPayload_forwarding,
 		func(ctx context.Context) (any, error) {
 			return obj.Forwarding, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Forwarding) graphql.Marshaler {
-			return ec.marshalOForwarding2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐForwarding(ctx, selections, v)
-		},
+
+		ec.marshalOForwarding2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐForwarding,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetForwardingPayload_forwarding(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SetForwardingPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Forwarding(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SetForwardingPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetForwardingPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetForwardingPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetForwardingPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetForwardingPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetForwardingPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_SetForwardingPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetForwardingPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -804,6 +684,7 @@ func (ec *executionContext) _AllowProjectPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -842,6 +723,7 @@ func (ec *executionContext) _CloseProjectPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -885,6 +767,7 @@ func (ec *executionContext) _Forwarding(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -923,6 +806,7 @@ func (ec *executionContext) _IsolateProjectPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -971,6 +855,7 @@ func (ec *executionContext) _Link(ctx context.Context, sel ast.SelectionSet, obj
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1009,6 +894,7 @@ func (ec *executionContext) _OpenProjectPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1047,6 +933,7 @@ func (ec *executionContext) _ProjectNetwork(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1090,6 +977,7 @@ func (ec *executionContext) _Reach(ctx context.Context, sel ast.SelectionSet, ob
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1128,6 +1016,7 @@ func (ec *executionContext) _SetForwardingPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1179,14 +1068,11 @@ func (ec *executionContext) marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋm
 		fc.Result = &v[i]
 		return ec.marshalNLink2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLink(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNLink2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLink(ctx context.Context, sel ast.SelectionSet, v *model.Link) graphql.Marshaler {
@@ -1238,14 +1124,11 @@ func (ec *executionContext) marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmuster�
 		fc.Result = &v[i]
 		return ec.marshalNProjectNetwork2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetwork(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProjectNetwork2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetwork(ctx context.Context, sel ast.SelectionSet, v *model.ProjectNetwork) graphql.Marshaler {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -24,422 +23,344 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_CancelOperationPayload_operation = graphql.FieldInfo[*executionContext]{Object: "CancelOperationPayload", ChildObject: "Operation"}
+
 func (ec *executionContext) _CancelOperationPayload_operation(ctx context.Context, field graphql.CollectedField, obj *CancelOperationPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelOperationPayload_operation(ctx, field)
-		},
+		&fieldInfo_CancelOperationPayload_operation,
 		func(ctx context.Context) (any, error) {
 			return obj.Operation, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Operation) graphql.Marshaler {
-			return ec.marshalNOperation2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperation(ctx, selections, v)
-		},
+
+		ec.marshalNOperation2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperation,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelOperationPayload_operation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CancelOperationPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Operation(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CancelOperationPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CancelOperationPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CancelOperationPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelOperationPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelOperationPayload_revision(ctx, field)
-		},
+		&fieldInfo_CancelOperationPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelOperationPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CancelOperationPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Operation_id = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_ID}
 
 func (ec *executionContext) _Operation_id(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_id(ctx, field)
-		},
+		&fieldInfo_Operation_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "ID")
-}
+
+var fieldInfo_Operation_kind = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_OperationKind}
 
 func (ec *executionContext) _Operation_kind(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_kind(ctx, field)
-		},
+		&fieldInfo_Operation_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.OperationKind) graphql.Marshaler {
-			return ec.marshalNOperationKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationKind(ctx, selections, v)
-		},
+
+		ec.marshalNOperationKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "OperationKind")
-}
+
+var fieldInfo_Operation_subject = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_subject(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_subject(ctx, field)
-		},
+		&fieldInfo_Operation_subject,
 		func(ctx context.Context) (any, error) {
 			return obj.Subject, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_project = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_project(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_project(ctx, field)
-		},
+		&fieldInfo_Operation_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_summary = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_summary(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_summary(ctx, field)
-		},
+		&fieldInfo_Operation_summary,
 		func(ctx context.Context) (any, error) {
 			return obj.Summary, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_step = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_step(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_step(ctx, field)
-		},
+		&fieldInfo_Operation_step,
 		func(ctx context.Context) (any, error) {
 			return obj.Step, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_progress = graphql.FieldInfo[*executionContext]{Object: "Operation", ChildObject: "OperationProgress"}
 
 func (ec *executionContext) _Operation_progress(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_progress(ctx, field)
-		},
+		&fieldInfo_Operation_progress,
 		func(ctx context.Context) (any, error) {
 			return obj.Progress, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.OperationProgress) graphql.Marshaler {
-			return ec.marshalOOperationProgress2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationProgress(ctx, selections, v)
-		},
+
+		ec.marshalOOperationProgress2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationProgress,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_progress(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Operation",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_OperationProgress(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Operation_waitsFor = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_waitsFor(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_waitsFor(ctx, field)
-		},
+		&fieldInfo_Operation_waitsFor,
 		func(ctx context.Context) (any, error) {
 			return obj.WaitsFor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_waitsFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_actor = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_actor(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_actor(ctx, field)
-		},
+		&fieldInfo_Operation_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_Operation_startedAt = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_Time}
 
 func (ec *executionContext) _Operation_startedAt(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_startedAt(ctx, field)
-		},
+		&fieldInfo_Operation_startedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.StartedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "Time")
-}
+
+var fieldInfo_Operation_cancelCommand = graphql.FieldInfo[*executionContext]{Object: "Operation", Child: childFields_String}
 
 func (ec *executionContext) _Operation_cancelCommand(ctx context.Context, field graphql.CollectedField, obj *model.Operation) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Operation_cancelCommand(ctx, field)
-		},
+		&fieldInfo_Operation_cancelCommand,
 		func(ctx context.Context) (any, error) {
 			return obj.CancelCommand, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Operation_cancelCommand(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Operation", field, false, false, "String")
-}
+
+var fieldInfo_OperationList_operations = graphql.FieldInfo[*executionContext]{Object: "OperationList", ChildObject: "Operation"}
 
 func (ec *executionContext) _OperationList_operations(ctx context.Context, field graphql.CollectedField, obj *OperationList) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OperationList_operations(ctx, field)
-		},
+		&fieldInfo_OperationList_operations,
 		func(ctx context.Context) (any, error) {
 			return obj.Operations, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Operation) graphql.Marshaler {
-			return ec.marshalNOperation2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNOperation2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperationᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OperationList_operations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "OperationList",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Operation(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_OperationProgress_done = graphql.FieldInfo[*executionContext]{Object: "OperationProgress", Child: childFields_Int64}
 
 func (ec *executionContext) _OperationProgress_done(ctx context.Context, field graphql.CollectedField, obj *model.OperationProgress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OperationProgress_done(ctx, field)
-		},
+		&fieldInfo_OperationProgress_done,
 		func(ctx context.Context) (any, error) {
 			return obj.Done, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OperationProgress_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OperationProgress", field, false, false, "Int64")
-}
+
+var fieldInfo_OperationProgress_total = graphql.FieldInfo[*executionContext]{Object: "OperationProgress", Child: childFields_Int64}
 
 func (ec *executionContext) _OperationProgress_total(ctx context.Context, field graphql.CollectedField, obj *model.OperationProgress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OperationProgress_total(ctx, field)
-		},
+		&fieldInfo_OperationProgress_total,
 		func(ctx context.Context) (any, error) {
 			return obj.Total, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_OperationProgress_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OperationProgress", field, false, false, "Int64")
-}
+
+var fieldInfo_OperationProgress_unit = graphql.FieldInfo[*executionContext]{Object: "OperationProgress", Child: childFields_ProgressUnit}
 
 func (ec *executionContext) _OperationProgress_unit(ctx context.Context, field graphql.CollectedField, obj *model.OperationProgress) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_OperationProgress_unit(ctx, field)
-		},
+		&fieldInfo_OperationProgress_unit,
 		func(ctx context.Context) (any, error) {
 			return obj.Unit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ProgressUnit) graphql.Marshaler {
-			return ec.marshalNProgressUnit2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProgressUnit(ctx, selections, v)
-		},
+
+		ec.marshalNProgressUnit2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProgressUnit,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_OperationProgress_unit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("OperationProgress", field, false, false, "ProgressUnit")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -518,6 +439,7 @@ func (ec *executionContext) _CancelOperationPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -601,6 +523,7 @@ func (ec *executionContext) _Operation(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -634,6 +557,7 @@ func (ec *executionContext) _OperationList(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -677,6 +601,7 @@ func (ec *executionContext) _OperationProgress(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -703,14 +628,11 @@ func (ec *executionContext) marshalNOperation2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNOperation2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperation(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNOperation2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOperation(ctx context.Context, sel ast.SelectionSet, v *model.Operation) graphql.Marshaler {

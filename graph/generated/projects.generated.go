@@ -9,7 +9,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -173,4837 +172,3790 @@ func (ec *executionContext) field_Project_volumes_args(ctx context.Context, rawA
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AppliedProject_source = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_String}
+
 func (ec *executionContext) _AppliedProject_source(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_source(ctx, field)
-		},
+		&fieldInfo_AppliedProject_source,
 		func(ctx context.Context) (any, error) {
 			return obj.Source, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
-}
+
+var fieldInfo_AppliedProject_version = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_Int}
 
 func (ec *executionContext) _AppliedProject_version(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_version(ctx, field)
-		},
+		&fieldInfo_AppliedProject_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Int")
-}
+
+var fieldInfo_AppliedProject_formerVersion = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_Int}
 
 func (ec *executionContext) _AppliedProject_formerVersion(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_formerVersion(ctx, field)
-		},
+		&fieldInfo_AppliedProject_formerVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.FormerVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_formerVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Int")
-}
+
+var fieldInfo_AppliedProject_status = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_ProjectStatus}
 
 func (ec *executionContext) _AppliedProject_status(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_status(ctx, field)
-		},
+		&fieldInfo_AppliedProject_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ProjectStatus) graphql.Marshaler {
-			return ec.marshalNProjectStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectStatus(ctx, selections, v)
-		},
+
+		ec.marshalNProjectStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "ProjectStatus")
-}
+
+var fieldInfo_AppliedProject_statusReason = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_String}
 
 func (ec *executionContext) _AppliedProject_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_statusReason(ctx, field)
-		},
+		&fieldInfo_AppliedProject_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
-}
+
+var fieldInfo_AppliedProject_binds = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "Bind"}
 
 func (ec *executionContext) _AppliedProject_binds(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_binds(ctx, field)
-		},
+		&fieldInfo_AppliedProject_binds,
 		func(ctx context.Context) (any, error) {
 			return obj.Binds, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Bind) graphql.Marshaler {
-			return ec.marshalNBind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNBind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_binds(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Bind(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppliedProject_notes = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_Map}
 
 func (ec *executionContext) _AppliedProject_notes(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_notes(ctx, field)
-		},
+		&fieldInfo_AppliedProject_notes,
 		func(ctx context.Context) (any, error) {
 			return obj.Notes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_notes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Map")
-}
+
+var fieldInfo_AppliedProject_volumes = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_String}
 
 func (ec *executionContext) _AppliedProject_volumes(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_volumes(ctx, field)
-		},
+		&fieldInfo_AppliedProject_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
-}
+
+var fieldInfo_AppliedProject_checkout = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "Checkout"}
 
 func (ec *executionContext) _AppliedProject_checkout(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_checkout(ctx, field)
-		},
+		&fieldInfo_AppliedProject_checkout,
 		func(ctx context.Context) (any, error) {
 			return obj.Checkout, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Checkout) graphql.Marshaler {
-			return ec.marshalOCheckout2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckout(ctx, selections, v)
-		},
+
+		ec.marshalOCheckout2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckout,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_checkout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Checkout(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppliedProject_undoPoints = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "UndoPoint"}
 
 func (ec *executionContext) _AppliedProject_undoPoints(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_undoPoints(ctx, field)
-		},
+		&fieldInfo_AppliedProject_undoPoints,
 		func(ctx context.Context) (any, error) {
 			return obj.UndoPoints, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.UndoPoint) graphql.Marshaler {
-			return ec.marshalNUndoPoint2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoPointᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNUndoPoint2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoPointᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_undoPoints(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_UndoPoint(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppliedProject_undoVersion = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", Child: childFields_Int}
 
 func (ec *executionContext) _AppliedProject_undoVersion(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_undoVersion(ctx, field)
-		},
+		&fieldInfo_AppliedProject_undoVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.UndoVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_undoVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Int")
-}
+
+var fieldInfo_AppliedProject_startBackup = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "StartBackup"}
 
 func (ec *executionContext) _AppliedProject_startBackup(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_startBackup(ctx, field)
-		},
+		&fieldInfo_AppliedProject_startBackup,
 		func(ctx context.Context) (any, error) {
 			return obj.StartBackup, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.StartBackup) graphql.Marshaler {
-			return ec.marshalOStartBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐStartBackup(ctx, selections, v)
-		},
+
+		ec.marshalOStartBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐStartBackup,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_startBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_StartBackup(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppliedProject_undo = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "ProjectUndo"}
 
 func (ec *executionContext) _AppliedProject_undo(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_undo(ctx, field)
-		},
+		&fieldInfo_AppliedProject_undo,
 		func(ctx context.Context) (any, error) {
 			return obj.Undo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectUndo) graphql.Marshaler {
-			return ec.marshalOProjectUndo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectUndo(ctx, selections, v)
-		},
+
+		ec.marshalOProjectUndo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectUndo,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_undo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectUndo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AppliedProject_verdict = graphql.FieldInfo[*executionContext]{Object: "AppliedProject", ChildObject: "VersionVerdict"}
 
 func (ec *executionContext) _AppliedProject_verdict(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AppliedProject_verdict(ctx, field)
-		},
+		&fieldInfo_AppliedProject_verdict,
 		func(ctx context.Context) (any, error) {
 			return obj.Verdict, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VersionVerdict) graphql.Marshaler {
-			return ec.marshalOVersionVerdict2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionVerdict(ctx, selections, v)
-		},
+
+		ec.marshalOVersionVerdict2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionVerdict,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AppliedProject_verdict(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AppliedProject",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VersionVerdict(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ApplyComposePayload_plan = graphql.FieldInfo[*executionContext]{Object: "ApplyComposePayload", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _ApplyComposePayload_plan(ctx context.Context, field graphql.CollectedField, obj *ApplyComposePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyComposePayload_plan(ctx, field)
-		},
+		&fieldInfo_ApplyComposePayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyComposePayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ApplyComposePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ApplyComposePayload_revision = graphql.FieldInfo[*executionContext]{Object: "ApplyComposePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ApplyComposePayload_revision(ctx context.Context, field graphql.CollectedField, obj *ApplyComposePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyComposePayload_revision(ctx, field)
-		},
+		&fieldInfo_ApplyComposePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyComposePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ApplyComposePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ApplyProjectPayload_plan = graphql.FieldInfo[*executionContext]{Object: "ApplyProjectPayload", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _ApplyProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyProjectPayload_plan(ctx, field)
-		},
+		&fieldInfo_ApplyProjectPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ApplyProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ApplyProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ApplyProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ApplyProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_ApplyProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ApplyProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_ApplyProjectVariablesPayload_plan = graphql.FieldInfo[*executionContext]{Object: "ApplyProjectVariablesPayload", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _ApplyProjectVariablesPayload_plan(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectVariablesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyProjectVariablesPayload_plan(ctx, field)
-		},
+		&fieldInfo_ApplyProjectVariablesPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyProjectVariablesPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ApplyProjectVariablesPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ApplyProjectVariablesPayload_revision = graphql.FieldInfo[*executionContext]{Object: "ApplyProjectVariablesPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ApplyProjectVariablesPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectVariablesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ApplyProjectVariablesPayload_revision(ctx, field)
-		},
+		&fieldInfo_ApplyProjectVariablesPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ApplyProjectVariablesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ApplyProjectVariablesPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Bind_source = graphql.FieldInfo[*executionContext]{Object: "Bind", Child: childFields_String}
 
 func (ec *executionContext) _Bind_source(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Bind_source(ctx, field)
-		},
+		&fieldInfo_Bind_source,
 		func(ctx context.Context) (any, error) {
 			return obj.Source, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Bind_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Bind", field, false, false, "String")
-}
+
+var fieldInfo_Bind_kind = graphql.FieldInfo[*executionContext]{Object: "Bind", Child: childFields_BindKind}
 
 func (ec *executionContext) _Bind_kind(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Bind_kind(ctx, field)
-		},
+		&fieldInfo_Bind_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.BindKind) graphql.Marshaler {
-			return ec.marshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind(ctx, selections, v)
-		},
+
+		ec.marshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Bind_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Bind", field, false, false, "BindKind")
-}
+
+var fieldInfo_Bind_volume = graphql.FieldInfo[*executionContext]{Object: "Bind", Child: childFields_String}
 
 func (ec *executionContext) _Bind_volume(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Bind_volume(ctx, field)
-		},
+		&fieldInfo_Bind_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Bind_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Bind", field, false, false, "String")
-}
+
+var fieldInfo_Checkout_id = graphql.FieldInfo[*executionContext]{Object: "Checkout", Child: childFields_String}
 
 func (ec *executionContext) _Checkout_id(ctx context.Context, field graphql.CollectedField, obj *model.Checkout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Checkout_id(ctx, field)
-		},
+		&fieldInfo_Checkout_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Checkout_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Checkout", field, false, false, "String")
-}
+
+var fieldInfo_Checkout_repository = graphql.FieldInfo[*executionContext]{Object: "Checkout", Child: childFields_String}
 
 func (ec *executionContext) _Checkout_repository(ctx context.Context, field graphql.CollectedField, obj *model.Checkout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Checkout_repository(ctx, field)
-		},
+		&fieldInfo_Checkout_repository,
 		func(ctx context.Context) (any, error) {
 			return obj.Repository, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Checkout_repository(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Checkout", field, false, false, "String")
-}
+
+var fieldInfo_Checkout_paths = graphql.FieldInfo[*executionContext]{Object: "Checkout", ChildObject: "CheckoutPath"}
 
 func (ec *executionContext) _Checkout_paths(ctx context.Context, field graphql.CollectedField, obj *model.Checkout) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Checkout_paths(ctx, field)
-		},
+		&fieldInfo_Checkout_paths,
 		func(ctx context.Context) (any, error) {
 			return obj.Paths, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.CheckoutPath) graphql.Marshaler {
-			return ec.marshalNCheckoutPath2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckoutPathᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNCheckoutPath2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckoutPathᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Checkout_paths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Checkout",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CheckoutPath(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CheckoutPath_source = graphql.FieldInfo[*executionContext]{Object: "CheckoutPath", Child: childFields_String}
 
 func (ec *executionContext) _CheckoutPath_source(ctx context.Context, field graphql.CollectedField, obj *model.CheckoutPath) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckoutPath_source(ctx, field)
-		},
+		&fieldInfo_CheckoutPath_source,
 		func(ctx context.Context) (any, error) {
 			return obj.Source, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckoutPath_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckoutPath", field, false, false, "String")
-}
+
+var fieldInfo_CheckoutPath_identity = graphql.FieldInfo[*executionContext]{Object: "CheckoutPath", Child: childFields_String}
 
 func (ec *executionContext) _CheckoutPath_identity(ctx context.Context, field graphql.CollectedField, obj *model.CheckoutPath) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckoutPath_identity(ctx, field)
-		},
+		&fieldInfo_CheckoutPath_identity,
 		func(ctx context.Context) (any, error) {
 			return obj.Identity, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckoutPath_identity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckoutPath", field, false, false, "String")
-}
+
+var fieldInfo_CheckoutPath_changedAt = graphql.FieldInfo[*executionContext]{Object: "CheckoutPath", Child: childFields_String}
 
 func (ec *executionContext) _CheckoutPath_changedAt(ctx context.Context, field graphql.CollectedField, obj *model.CheckoutPath) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckoutPath_changedAt(ctx, field)
-		},
+		&fieldInfo_CheckoutPath_changedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ChangedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckoutPath_changedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckoutPath", field, false, false, "String")
-}
+
+var fieldInfo_CheckoutPath_keepsData = graphql.FieldInfo[*executionContext]{Object: "CheckoutPath", Child: childFields_Boolean}
 
 func (ec *executionContext) _CheckoutPath_keepsData(ctx context.Context, field graphql.CollectedField, obj *model.CheckoutPath) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckoutPath_keepsData(ctx, field)
-		},
+		&fieldInfo_CheckoutPath_keepsData,
 		func(ctx context.Context) (any, error) {
 			return obj.KeepsData, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckoutPath_keepsData(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckoutPath", field, false, false, "Boolean")
-}
+
+var fieldInfo_ComposeFile_text = graphql.FieldInfo[*executionContext]{Object: "ComposeFile", Child: childFields_String}
 
 func (ec *executionContext) _ComposeFile_text(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFile_text(ctx, field)
-		},
+		&fieldInfo_ComposeFile_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFile_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFile", field, false, false, "String")
-}
+
+var fieldInfo_ComposeFile_variableNames = graphql.FieldInfo[*executionContext]{Object: "ComposeFile", Child: childFields_String}
 
 func (ec *executionContext) _ComposeFile_variableNames(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFile_variableNames(ctx, field)
-		},
+		&fieldInfo_ComposeFile_variableNames,
 		func(ctx context.Context) (any, error) {
 			return obj.VariableNames, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFile_variableNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFile", field, false, false, "String")
-}
+
+var fieldInfo_ComposeFinding_file = graphql.FieldInfo[*executionContext]{Object: "ComposeFinding", Child: childFields_String}
 
 func (ec *executionContext) _ComposeFinding_file(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFinding_file(ctx, field)
-		},
+		&fieldInfo_ComposeFinding_file,
 		func(ctx context.Context) (any, error) {
 			return obj.File, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFinding_file(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFinding", field, false, false, "String")
-}
+
+var fieldInfo_ComposeFinding_line = graphql.FieldInfo[*executionContext]{Object: "ComposeFinding", Child: childFields_Int}
 
 func (ec *executionContext) _ComposeFinding_line(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFinding_line(ctx, field)
-		},
+		&fieldInfo_ComposeFinding_line,
 		func(ctx context.Context) (any, error) {
 			return obj.Line, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFinding_line(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFinding", field, false, false, "Int")
-}
+
+var fieldInfo_ComposeFinding_key = graphql.FieldInfo[*executionContext]{Object: "ComposeFinding", Child: childFields_String}
 
 func (ec *executionContext) _ComposeFinding_key(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFinding_key(ctx, field)
-		},
+		&fieldInfo_ComposeFinding_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFinding_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFinding", field, false, false, "String")
-}
+
+var fieldInfo_ComposeFinding_refused = graphql.FieldInfo[*executionContext]{Object: "ComposeFinding", Child: childFields_Boolean}
 
 func (ec *executionContext) _ComposeFinding_refused(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFinding_refused(ctx, field)
-		},
+		&fieldInfo_ComposeFinding_refused,
 		func(ctx context.Context) (any, error) {
 			return obj.Refused, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFinding_refused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFinding", field, false, false, "Boolean")
-}
+
+var fieldInfo_ComposeFinding_message = graphql.FieldInfo[*executionContext]{Object: "ComposeFinding", Child: childFields_String}
 
 func (ec *executionContext) _ComposeFinding_message(ctx context.Context, field graphql.CollectedField, obj *model.ComposeFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeFinding_message(ctx, field)
-		},
+		&fieldInfo_ComposeFinding_message,
 		func(ctx context.Context) (any, error) {
 			return obj.Message, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeFinding_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeFinding", field, false, false, "String")
-}
+
+var fieldInfo_ComposePlan_name = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", Child: childFields_String}
 
 func (ec *executionContext) _ComposePlan_name(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_name(ctx, field)
-		},
+		&fieldInfo_ComposePlan_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposePlan", field, false, false, "String")
-}
+
+var fieldInfo_ComposePlan_findings = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", ChildObject: "ComposeFinding"}
 
 func (ec *executionContext) _ComposePlan_findings(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_findings(ctx, field)
-		},
+		&fieldInfo_ComposePlan_findings,
 		func(ctx context.Context) (any, error) {
 			return obj.Findings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ComposeFinding) graphql.Marshaler {
-			return ec.marshalNComposeFinding2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeFindingᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNComposeFinding2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeFindingᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ComposePlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ComposeFinding(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ComposePlan_services = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", ChildObject: "ComposeService"}
 
 func (ec *executionContext) _ComposePlan_services(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_services(ctx, field)
-		},
+		&fieldInfo_ComposePlan_services,
 		func(ctx context.Context) (any, error) {
 			return obj.Services, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ComposeService) graphql.Marshaler {
-			return ec.marshalNComposeService2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeServiceᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNComposeService2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeServiceᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ComposePlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ComposeService(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ComposePlan_plan = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _ComposePlan_plan(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_plan(ctx, field)
-		},
+		&fieldInfo_ComposePlan_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ComposePlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ComposePlan_risks = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", Child: childFields_String}
 
 func (ec *executionContext) _ComposePlan_risks(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_risks(ctx, field)
-		},
+		&fieldInfo_ComposePlan_risks,
 		func(ctx context.Context) (any, error) {
 			return obj.Risks, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_risks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposePlan", field, false, false, "String")
-}
+
+var fieldInfo_ComposePlan_missingImages = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", Child: childFields_String}
 
 func (ec *executionContext) _ComposePlan_missingImages(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_missingImages(ctx, field)
-		},
+		&fieldInfo_ComposePlan_missingImages,
 		func(ctx context.Context) (any, error) {
 			return obj.MissingImages, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_missingImages(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposePlan", field, false, false, "String")
-}
+
+var fieldInfo_ComposePlan_staleImages = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", Child: childFields_String}
 
 func (ec *executionContext) _ComposePlan_staleImages(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_staleImages(ctx, field)
-		},
+		&fieldInfo_ComposePlan_staleImages,
 		func(ctx context.Context) (any, error) {
 			return obj.StaleImages, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_staleImages(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposePlan", field, false, false, "String")
-}
+
+var fieldInfo_ComposePlan_serverVariables = graphql.FieldInfo[*executionContext]{Object: "ComposePlan", Child: childFields_String}
 
 func (ec *executionContext) _ComposePlan_serverVariables(ctx context.Context, field graphql.CollectedField, obj *model.ComposePlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposePlan_serverVariables(ctx, field)
-		},
+		&fieldInfo_ComposePlan_serverVariables,
 		func(ctx context.Context) (any, error) {
 			return obj.ServerVariables, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposePlan_serverVariables(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposePlan", field, false, false, "String")
-}
+
+var fieldInfo_ComposeService_app = graphql.FieldInfo[*executionContext]{Object: "ComposeService", Child: childFields_String}
 
 func (ec *executionContext) _ComposeService_app(ctx context.Context, field graphql.CollectedField, obj *model.ComposeService) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeService_app(ctx, field)
-		},
+		&fieldInfo_ComposeService_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeService_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeService", field, false, false, "String")
-}
+
+var fieldInfo_ComposeService_image = graphql.FieldInfo[*executionContext]{Object: "ComposeService", Child: childFields_String}
 
 func (ec *executionContext) _ComposeService_image(ctx context.Context, field graphql.CollectedField, obj *model.ComposeService) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeService_image(ctx, field)
-		},
+		&fieldInfo_ComposeService_image,
 		func(ctx context.Context) (any, error) {
 			return obj.Image, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeService_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeService", field, false, false, "String")
-}
+
+var fieldInfo_ComposeService_ports = graphql.FieldInfo[*executionContext]{Object: "ComposeService", Child: childFields_String}
 
 func (ec *executionContext) _ComposeService_ports(ctx context.Context, field graphql.CollectedField, obj *model.ComposeService) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeService_ports(ctx, field)
-		},
+		&fieldInfo_ComposeService_ports,
 		func(ctx context.Context) (any, error) {
 			return obj.Ports, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeService_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeService", field, false, false, "String")
-}
+
+var fieldInfo_ComposeService_hosts = graphql.FieldInfo[*executionContext]{Object: "ComposeService", Child: childFields_String}
 
 func (ec *executionContext) _ComposeService_hosts(ctx context.Context, field graphql.CollectedField, obj *model.ComposeService) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeService_hosts(ctx, field)
-		},
+		&fieldInfo_ComposeService_hosts,
 		func(ctx context.Context) (any, error) {
 			return obj.Hosts, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeService_hosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeService", field, false, false, "String")
-}
+
+var fieldInfo_ComposeService_dependsOn = graphql.FieldInfo[*executionContext]{Object: "ComposeService", Child: childFields_String}
 
 func (ec *executionContext) _ComposeService_dependsOn(ctx context.Context, field graphql.CollectedField, obj *model.ComposeService) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ComposeService_dependsOn(ctx, field)
-		},
+		&fieldInfo_ComposeService_dependsOn,
 		func(ctx context.Context) (any, error) {
 			return obj.DependsOn, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ComposeService_dependsOn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ComposeService", field, false, false, "String")
-}
+
+var fieldInfo_Dependency_app = graphql.FieldInfo[*executionContext]{Object: "Dependency", Child: childFields_String}
 
 func (ec *executionContext) _Dependency_app(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Dependency_app(ctx, field)
-		},
+		&fieldInfo_Dependency_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Dependency_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Dependency", field, false, false, "String")
-}
+
+var fieldInfo_Dependency_condition = graphql.FieldInfo[*executionContext]{Object: "Dependency", Child: childFields_DependencyCondition}
 
 func (ec *executionContext) _Dependency_condition(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Dependency_condition(ctx, field)
-		},
+		&fieldInfo_Dependency_condition,
 		func(ctx context.Context) (any, error) {
 			return obj.Condition, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.DependencyCondition) graphql.Marshaler {
-			return ec.marshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx, selections, v)
-		},
+
+		ec.marshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Dependency_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Dependency", field, false, false, "DependencyCondition")
-}
+
+var fieldInfo_Dependency_optional = graphql.FieldInfo[*executionContext]{Object: "Dependency", Child: childFields_Boolean}
 
 func (ec *executionContext) _Dependency_optional(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Dependency_optional(ctx, field)
-		},
+		&fieldInfo_Dependency_optional,
 		func(ctx context.Context) (any, error) {
 			return obj.Optional, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Dependency_optional(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Dependency", field, false, false, "Boolean")
-}
+
+var fieldInfo_Dependency_restart = graphql.FieldInfo[*executionContext]{Object: "Dependency", Child: childFields_Boolean}
 
 func (ec *executionContext) _Dependency_restart(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Dependency_restart(ctx, field)
-		},
+		&fieldInfo_Dependency_restart,
 		func(ctx context.Context) (any, error) {
 			return obj.Restart, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Dependency_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Dependency", field, false, false, "Boolean")
-}
+
+var fieldInfo_GitCommit_hash = graphql.FieldInfo[*executionContext]{Object: "GitCommit", Child: childFields_String}
 
 func (ec *executionContext) _GitCommit_hash(ctx context.Context, field graphql.CollectedField, obj *model.GitCommit) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_GitCommit_hash(ctx, field)
-		},
+		&fieldInfo_GitCommit_hash,
 		func(ctx context.Context) (any, error) {
 			return obj.Hash, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_GitCommit_hash(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("GitCommit", field, false, false, "String")
-}
+
+var fieldInfo_GitCommit_subject = graphql.FieldInfo[*executionContext]{Object: "GitCommit", Child: childFields_String}
 
 func (ec *executionContext) _GitCommit_subject(ctx context.Context, field graphql.CollectedField, obj *model.GitCommit) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_GitCommit_subject(ctx, field)
-		},
+		&fieldInfo_GitCommit_subject,
 		func(ctx context.Context) (any, error) {
 			return obj.Subject, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_GitCommit_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("GitCommit", field, false, false, "String")
-}
+
+var fieldInfo_GitCommit_clean = graphql.FieldInfo[*executionContext]{Object: "GitCommit", Child: childFields_Boolean}
 
 func (ec *executionContext) _GitCommit_clean(ctx context.Context, field graphql.CollectedField, obj *model.GitCommit) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_GitCommit_clean(ctx, field)
-		},
+		&fieldInfo_GitCommit_clean,
 		func(ctx context.Context) (any, error) {
 			return obj.Clean, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
-			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
-		},
+
+		ec.marshalOBoolean2ᚖbool,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_GitCommit_clean(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("GitCommit", field, false, false, "Boolean")
-}
+
+var fieldInfo_InputFile_name = graphql.FieldInfo[*executionContext]{Object: "InputFile", Child: childFields_String}
 
 func (ec *executionContext) _InputFile_name(ctx context.Context, field graphql.CollectedField, obj *model.InputFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InputFile_name(ctx, field)
-		},
+		&fieldInfo_InputFile_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InputFile_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InputFile", field, false, false, "String")
-}
+
+var fieldInfo_InputFile_kind = graphql.FieldInfo[*executionContext]{Object: "InputFile", Child: childFields_InputKind}
 
 func (ec *executionContext) _InputFile_kind(ctx context.Context, field graphql.CollectedField, obj *model.InputFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InputFile_kind(ctx, field)
-		},
+		&fieldInfo_InputFile_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.InputKind) graphql.Marshaler {
-			return ec.marshalNInputKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputKind(ctx, selections, v)
-		},
+
+		ec.marshalNInputKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InputFile_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InputFile", field, false, false, "InputKind")
-}
+
+var fieldInfo_InputFile_tracked = graphql.FieldInfo[*executionContext]{Object: "InputFile", Child: childFields_Boolean}
 
 func (ec *executionContext) _InputFile_tracked(ctx context.Context, field graphql.CollectedField, obj *model.InputFile) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_InputFile_tracked(ctx, field)
-		},
+		&fieldInfo_InputFile_tracked,
 		func(ctx context.Context) (any, error) {
 			return obj.Tracked, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_InputFile_tracked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InputFile", field, false, false, "Boolean")
-}
+
+var fieldInfo_LeftVolume_name = graphql.FieldInfo[*executionContext]{Object: "LeftVolume", Child: childFields_String}
 
 func (ec *executionContext) _LeftVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftVolume_name(ctx, field)
-		},
+		&fieldInfo_LeftVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "String")
-}
+
+var fieldInfo_LeftVolume_deleted = graphql.FieldInfo[*executionContext]{Object: "LeftVolume", Child: childFields_Boolean}
 
 func (ec *executionContext) _LeftVolume_deleted(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftVolume_deleted(ctx, field)
-		},
+		&fieldInfo_LeftVolume_deleted,
 		func(ctx context.Context) (any, error) {
 			return obj.Deleted, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftVolume_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "Boolean")
-}
+
+var fieldInfo_LeftVolume_reason = graphql.FieldInfo[*executionContext]{Object: "LeftVolume", Child: childFields_String}
 
 func (ec *executionContext) _LeftVolume_reason(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_LeftVolume_reason(ctx, field)
-		},
+		&fieldInfo_LeftVolume_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_LeftVolume_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "String")
-}
+
+var fieldInfo_Member_dependsOn = graphql.FieldInfo[*executionContext]{Object: "Member", ChildObject: "Dependency"}
 
 func (ec *executionContext) _Member_dependsOn(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Member_dependsOn(ctx, field)
-		},
+		&fieldInfo_Member_dependsOn,
 		func(ctx context.Context) (any, error) {
 			return obj.DependsOn, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Dependency) graphql.Marshaler {
-			return ec.marshalNDependency2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNDependency2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Member_dependsOn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Member",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Dependency(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Member_oneShot = graphql.FieldInfo[*executionContext]{Object: "Member", Child: childFields_Boolean}
 
 func (ec *executionContext) _Member_oneShot(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Member_oneShot(ctx, field)
-		},
+		&fieldInfo_Member_oneShot,
 		func(ctx context.Context) (any, error) {
 			return obj.OneShot, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Member_oneShot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Member", field, false, false, "Boolean")
-}
+
+var fieldInfo_Member_waits = graphql.FieldInfo[*executionContext]{Object: "Member", Child: childFields_Boolean}
 
 func (ec *executionContext) _Member_waits(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Member_waits(ctx, field)
-		},
+		&fieldInfo_Member_waits,
 		func(ctx context.Context) (any, error) {
 			return obj.Waits, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Member_waits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Member", field, false, false, "Boolean")
-}
+
+var fieldInfo_Origin_inputs = graphql.FieldInfo[*executionContext]{Object: "Origin", ChildObject: "InputFile"}
 
 func (ec *executionContext) _Origin_inputs(ctx context.Context, field graphql.CollectedField, obj *model.Origin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Origin_inputs(ctx, field)
-		},
+		&fieldInfo_Origin_inputs,
 		func(ctx context.Context) (any, error) {
 			return obj.Inputs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.InputFile) graphql.Marshaler {
-			return ec.marshalNInputFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputFileᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNInputFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputFileᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Origin_inputs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Origin",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_InputFile(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Origin_profiles = graphql.FieldInfo[*executionContext]{Object: "Origin", Child: childFields_String}
 
 func (ec *executionContext) _Origin_profiles(ctx context.Context, field graphql.CollectedField, obj *model.Origin) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Origin_profiles(ctx, field)
-		},
+		&fieldInfo_Origin_profiles,
 		func(ctx context.Context) (any, error) {
 			return obj.Profiles, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Origin_profiles(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Origin", field, false, false, "String")
-}
+
+var fieldInfo_PlannedApp_name = graphql.FieldInfo[*executionContext]{Object: "PlannedApp", Child: childFields_String}
 
 func (ec *executionContext) _PlannedApp_name(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedApp_name(ctx, field)
-		},
+		&fieldInfo_PlannedApp_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedApp_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "String")
-}
+
+var fieldInfo_PlannedApp_action = graphql.FieldInfo[*executionContext]{Object: "PlannedApp", Child: childFields_AppAction}
 
 func (ec *executionContext) _PlannedApp_action(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedApp_action(ctx, field)
-		},
+		&fieldInfo_PlannedApp_action,
 		func(ctx context.Context) (any, error) {
 			return obj.Action, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.AppAction) graphql.Marshaler {
-			return ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx, selections, v)
-		},
+
+		ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedApp_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "AppAction")
-}
+
+var fieldInfo_PlannedApp_reason = graphql.FieldInfo[*executionContext]{Object: "PlannedApp", Child: childFields_String}
 
 func (ec *executionContext) _PlannedApp_reason(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedApp_reason(ctx, field)
-		},
+		&fieldInfo_PlannedApp_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedApp_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "String")
-}
+
+var fieldInfo_PlannedApp_plan = graphql.FieldInfo[*executionContext]{Object: "PlannedApp", ChildObject: "AppPlan"}
 
 func (ec *executionContext) _PlannedApp_plan(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_PlannedApp_plan(ctx, field)
-		},
+		&fieldInfo_PlannedApp_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
-			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx, selections, v)
-		},
+
+		ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_PlannedApp_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "PlannedApp",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_id = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Project_id(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_id(ctx, field)
-		},
+		&fieldInfo_Project_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, true, false, "ID")
-}
+
+var fieldInfo_Project_name = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_String}
 
 func (ec *executionContext) _Project_name(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_name(ctx, field)
-		},
+		&fieldInfo_Project_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, false, false, "String")
-}
+
+var fieldInfo_Project_closed = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_Boolean}
 
 func (ec *executionContext) _Project_closed(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_closed(ctx, field)
-		},
+		&fieldInfo_Project_closed,
 		func(ctx context.Context) (any, error) {
 			return obj.Closed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_closed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, false, false, "Boolean")
-}
+
+var fieldInfo_Project_allowed = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_String}
 
 func (ec *executionContext) _Project_allowed(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_allowed(ctx, field)
-		},
+		&fieldInfo_Project_allowed,
 		func(ctx context.Context) (any, error) {
 			return obj.Allowed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_allowed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, false, false, "String")
-}
+
+var fieldInfo_Project_apps = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "App", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_apps(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_apps(ctx, field)
-		},
+		&fieldInfo_Project_apps,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Apps(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.App) graphql.Marshaler {
-			return ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_networks = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "ProjectNetwork", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_networks(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_networks(ctx, field)
-		},
+		&fieldInfo_Project_networks,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Networks(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectNetwork) graphql.Marshaler {
-			return ec.marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetworkᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetworkᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_networks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectNetwork(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_exceptions = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_exceptions(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_exceptions(ctx, field)
-		},
+		&fieldInfo_Project_exceptions,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Exceptions(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_exceptions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, true, true, "String")
-}
+
+var fieldInfo_Project_applied = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "AppliedProject"}
 
 func (ec *executionContext) _Project_applied(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_applied(ctx, field)
-		},
+		&fieldInfo_Project_applied,
 		func(ctx context.Context) (any, error) {
 			return obj.Applied, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppliedProject) graphql.Marshaler {
-			return ec.marshalOAppliedProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppliedProject(ctx, selections, v)
-		},
+
+		ec.marshalOAppliedProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppliedProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Project_applied(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppliedProject(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_versions = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "ProjectVersion", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_versions(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_versions(ctx, field)
-		},
+		&fieldInfo_Project_versions,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Versions(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectVersion) graphql.Marshaler {
-			return ec.marshalNProjectVersion2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersionᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProjectVersion2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersionᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_versions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectVersion(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_jobs = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "JobConnection", Args: (*executionContext).field_Project_jobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_jobs(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_jobs(ctx, field)
-		},
+		&fieldInfo_Project_jobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Jobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_jobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_jobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_hosts = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "HostConnection", Args: (*executionContext).field_Project_hosts_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_hosts(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_hosts(ctx, field)
-		},
+		&fieldInfo_Project_hosts,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Hosts(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.HostConnection) graphql.Marshaler {
-			return ec.marshalNHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection(ctx, selections, v)
-		},
+
+		ec.marshalNHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_hosts(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_HostConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_hosts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_secrets = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "SecretConnection", Args: (*executionContext).field_Project_secrets_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_secrets(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_secrets(ctx, field)
-		},
+		&fieldInfo_Project_secrets,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Secrets(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
-			return ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx, selections, v)
-		},
+
+		ec.marshalNSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_secrets(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_SecretConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_secrets_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_images = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "ImageConnection", Args: (*executionContext).field_Project_images_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_images(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_images(ctx, field)
-		},
+		&fieldInfo_Project_images,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Images(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ImageConnection) graphql.Marshaler {
-			return ec.marshalNImageConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageConnection(ctx, selections, v)
-		},
+
+		ec.marshalNImageConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_images(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ImageConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_images_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_volumes = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "VolumeConnection", Args: (*executionContext).field_Project_volumes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_volumes(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_volumes(ctx, field)
-		},
+		&fieldInfo_Project_volumes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Volumes(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeConnection) graphql.Marshaler {
-			return ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_volumes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_changes = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "Change", Args: (*executionContext).field_Project_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_changes(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_changes(ctx, field)
-		},
+		&fieldInfo_Project_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Project().Changes(ctx, obj, fc.Args["first"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Change) graphql.Marshaler {
-			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Project_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_isolated = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_Boolean}
 
 func (ec *executionContext) _Project_isolated(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_isolated(ctx, field)
-		},
+		&fieldInfo_Project_isolated,
 		func(ctx context.Context) (any, error) {
 			return obj.Isolated, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_isolated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, false, false, "Boolean")
-}
+
+var fieldInfo_Project_copy = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "ProjectCopy", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_copy(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_copy(ctx, field)
-		},
+		&fieldInfo_Project_copy,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Copy(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectCopy) graphql.Marshaler {
-			return ec.marshalOProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy(ctx, selections, v)
-		},
+
+		ec.marshalOProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Project_copy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectCopy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_copies = graphql.FieldInfo[*executionContext]{Object: "Project", ChildObject: "ProjectCopy", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_copies(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_copies(ctx, field)
-		},
+		&fieldInfo_Project_copies,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Copies(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectCopy) graphql.Marshaler {
-			return ec.marshalNProjectCopy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopyᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProjectCopy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopyᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_copies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Project",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectCopy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Project_state = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_state(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_state(ctx, field)
-		},
+		&fieldInfo_Project_state,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().State(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, true, true, "String")
-}
+
+var fieldInfo_Project_stateReason = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_stateReason(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_stateReason(ctx, field)
-		},
+		&fieldInfo_Project_stateReason,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().StateReason(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_stateReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, true, true, "String")
-}
+
+var fieldInfo_Project_severity = graphql.FieldInfo[*executionContext]{Object: "Project", Child: childFields_Severity, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Project_severity(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Project_severity(ctx, field)
-		},
+		&fieldInfo_Project_severity,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Project().Severity(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Project_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Project", field, true, true, "Severity")
-}
+
+var fieldInfo_ProjectChange_type = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_EventType}
 
 func (ec *executionContext) _ProjectChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_type(ctx, field)
-		},
+		&fieldInfo_ProjectChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "EventType")
-}
+
+var fieldInfo_ProjectChange_cursor = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _ProjectChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_cursor(ctx, field)
-		},
+		&fieldInfo_ProjectChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_ProjectChange_revision = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_Int64}
 
 func (ec *executionContext) _ProjectChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_revision(ctx, field)
-		},
+		&fieldInfo_ProjectChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Int64")
-}
+
+var fieldInfo_ProjectChange_at = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_at(ctx, field)
-		},
+		&fieldInfo_ProjectChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectChange_kind = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _ProjectChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_kind(ctx, field)
-		},
+		&fieldInfo_ProjectChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_ProjectChange_objectId = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_objectId(ctx, field)
-		},
+		&fieldInfo_ProjectChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectChange_reason = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_reason(ctx, field)
-		},
+		&fieldInfo_ProjectChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectChange_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_actor(ctx, field)
-		},
+		&fieldInfo_ProjectChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_ID}
 
 func (ec *executionContext) _ProjectChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_actorKey(ctx, field)
-		},
+		&fieldInfo_ProjectChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "ID")
-}
+
+var fieldInfo_ProjectChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_ProjectChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_ProjectChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectChange_status = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_String}
 
 func (ec *executionContext) _ProjectChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_status(ctx, field)
-		},
+		&fieldInfo_ProjectChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
-}
+
+var fieldInfo_ProjectChange_left = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_left(ctx, field)
-		},
+		&fieldInfo_ProjectChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectChange_project = graphql.FieldInfo[*executionContext]{Object: "ProjectChange", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _ProjectChange_project(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectChange_project(ctx, field)
-		},
+		&fieldInfo_ProjectChange_project,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.ProjectChange().Project(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectChange_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectConnection_edges = graphql.FieldInfo[*executionContext]{Object: "ProjectConnection", ChildObject: "ProjectEdge"}
 
 func (ec *executionContext) _ProjectConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectConnection_edges(ctx, field)
-		},
+		&fieldInfo_ProjectConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectEdge) graphql.Marshaler {
-			return ec.marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "ProjectConnection", ChildObject: "Project", IsMethod: true}
 
 func (ec *executionContext) _ProjectConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectConnection_nodes(ctx, field)
-		},
+		&fieldInfo_ProjectConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Project) graphql.Marshaler {
-			return ec.marshalNProject2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProject2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "ProjectConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _ProjectConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_ProjectConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "ProjectConnection", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_ProjectConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectConnection", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "ProjectEdge", Child: childFields_String}
 
 func (ec *executionContext) _ProjectEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectEdge_cursor(ctx, field)
-		},
+		&fieldInfo_ProjectEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectEdge", field, false, false, "String")
-}
+
+var fieldInfo_ProjectEdge_node = graphql.FieldInfo[*executionContext]{Object: "ProjectEdge", ChildObject: "Project"}
 
 func (ec *executionContext) _ProjectEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.ProjectEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectEdge_node(ctx, field)
-		},
+		&fieldInfo_ProjectEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectPlan_baseVersion = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectPlan_baseVersion(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_baseVersion(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_baseVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.BaseVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_baseVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectPlan_version = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectPlan_version(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_version(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectPlan_rollbackOf = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectPlan_rollbackOf(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_rollbackOf(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_rollbackOf,
 		func(ctx context.Context) (any, error) {
 			return obj.RollbackOf, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_rollbackOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectPlan_changed = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectPlan_changed(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_changed(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_changed,
 		func(ctx context.Context) (any, error) {
 			return obj.Changed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_changed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectPlan_takesOver = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_String}
 
 func (ec *executionContext) _ProjectPlan_takesOver(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_takesOver(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_takesOver,
 		func(ctx context.Context) (any, error) {
 			return obj.TakesOver, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_takesOver(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "String")
-}
+
+var fieldInfo_ProjectPlan_closes = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_String}
 
 func (ec *executionContext) _ProjectPlan_closes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_closes(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_closes,
 		func(ctx context.Context) (any, error) {
 			return obj.Closes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_closes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "String")
-}
+
+var fieldInfo_ProjectPlan_apps = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", ChildObject: "PlannedApp"}
 
 func (ec *executionContext) _ProjectPlan_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_apps(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedApp) graphql.Marshaler {
-			return ec.marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedAppᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedAppᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedApp(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectPlan_jobs = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", ChildObject: "PlannedJob"}
 
 func (ec *executionContext) _ProjectPlan_jobs(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_jobs(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_jobs,
 		func(ctx context.Context) (any, error) {
 			return obj.Jobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedJob) graphql.Marshaler {
-			return ec.marshalNPlannedJob2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJobᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNPlannedJob2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJobᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PlannedJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectPlan_volumes = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", ChildObject: "LeftVolume"}
 
 func (ec *executionContext) _ProjectPlan_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_volumes(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.LeftVolume) graphql.Marshaler {
-			return ec.marshalNLeftVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNLeftVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LeftVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectPlan_warnings = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", ChildObject: "Warning"}
 
 func (ec *executionContext) _ProjectPlan_warnings(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_warnings(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectPlan_backsUp = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", Child: childFields_String}
 
 func (ec *executionContext) _ProjectPlan_backsUp(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_backsUp(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_backsUp,
 		func(ctx context.Context) (any, error) {
 			return obj.BacksUp, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_backsUp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "String")
-}
+
+var fieldInfo_ProjectPlan_undo = graphql.FieldInfo[*executionContext]{Object: "ProjectPlan", ChildObject: "ProjectUndo"}
 
 func (ec *executionContext) _ProjectPlan_undo(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectPlan_undo(ctx, field)
-		},
+		&fieldInfo_ProjectPlan_undo,
 		func(ctx context.Context) (any, error) {
 			return obj.Undo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectUndo) graphql.Marshaler {
-			return ec.marshalOProjectUndo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectUndo(ctx, selections, v)
-		},
+
+		ec.marshalOProjectUndo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectUndo,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectPlan_undo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectUndo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectUndo_version = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectUndo_version(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_version(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectUndo_dataAt = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectUndo_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_dataAt(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectUndo_status = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_UndoStatus}
 
 func (ec *executionContext) _ProjectUndo_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_status(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.UndoStatus) graphql.Marshaler {
-			return ec.marshalNUndoStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoStatus(ctx, selections, v)
-		},
+
+		ec.marshalNUndoStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "UndoStatus")
-}
+
+var fieldInfo_ProjectUndo_statusReason = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_String}
 
 func (ec *executionContext) _ProjectUndo_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_statusReason(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "String")
-}
+
+var fieldInfo_ProjectUndo_volumes = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", ChildObject: "UndoVolume"}
 
 func (ec *executionContext) _ProjectUndo_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_volumes(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.UndoVolume) graphql.Marshaler {
-			return ec.marshalNUndoVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNUndoVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectUndo",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_UndoVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectUndo_changedSecrets = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_String}
 
 func (ec *executionContext) _ProjectUndo_changedSecrets(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_changedSecrets(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_changedSecrets,
 		func(ctx context.Context) (any, error) {
 			return obj.ChangedSecrets, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_changedSecrets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "String")
-}
+
+var fieldInfo_ProjectUndo_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_String}
 
 func (ec *executionContext) _ProjectUndo_actor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_actor(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "String")
-}
+
+var fieldInfo_ProjectUndo_createdAt = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectUndo_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_createdAt(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectUndo_endedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectUndo_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_endedAt(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_endedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.EndedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectUndo_jobs = graphql.FieldInfo[*executionContext]{Object: "ProjectUndo", Child: childFields_String}
 
 func (ec *executionContext) _ProjectUndo_jobs(ctx context.Context, field graphql.CollectedField, obj *model.ProjectUndo) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectUndo_jobs(ctx, field)
-		},
+		&fieldInfo_ProjectUndo_jobs,
 		func(ctx context.Context) (any, error) {
 			return obj.Jobs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectUndo_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectUndo", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVariable_name = graphql.FieldInfo[*executionContext]{Object: "ProjectVariable", Child: childFields_String}
 
 func (ec *executionContext) _ProjectVariable_name(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariable_name(ctx, field)
-		},
+		&fieldInfo_ProjectVariable_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariable_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariable", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVariable_empty = graphql.FieldInfo[*executionContext]{Object: "ProjectVariable", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectVariable_empty(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariable_empty(ctx, field)
-		},
+		&fieldInfo_ProjectVariable_empty,
 		func(ctx context.Context) (any, error) {
 			return obj.Empty, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariable_empty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariable", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectVariable_status = graphql.FieldInfo[*executionContext]{Object: "ProjectVariable", Child: childFields_ProjectVariableStatus}
 
 func (ec *executionContext) _ProjectVariable_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariable_status(ctx, field)
-		},
+		&fieldInfo_ProjectVariable_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ProjectVariableStatus) graphql.Marshaler {
-			return ec.marshalNProjectVariableStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariableStatus(ctx, selections, v)
-		},
+
+		ec.marshalNProjectVariableStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariableStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariable_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariable", field, false, false, "ProjectVariableStatus")
-}
+
+var fieldInfo_ProjectVariable_updatedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectVariable", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectVariable_updatedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariable_updatedAt(ctx, field)
-		},
+		&fieldInfo_ProjectVariable_updatedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariable_updatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariable", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectVariable_updatedBy = graphql.FieldInfo[*executionContext]{Object: "ProjectVariable", Child: childFields_String}
 
 func (ec *executionContext) _ProjectVariable_updatedBy(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariable_updatedBy(ctx, field)
-		},
+		&fieldInfo_ProjectVariable_updatedBy,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdatedBy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariable_updatedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariable", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVariables_variables = graphql.FieldInfo[*executionContext]{Object: "ProjectVariables", ChildObject: "ProjectVariable"}
 
 func (ec *executionContext) _ProjectVariables_variables(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariables) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariables_variables(ctx, field)
-		},
+		&fieldInfo_ProjectVariables_variables,
 		func(ctx context.Context) (any, error) {
 			return obj.Variables, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.ProjectVariable) graphql.Marshaler {
-			return ec.marshalNProjectVariable2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariableᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNProjectVariable2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariableᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariables_variables(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectVariables",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectVariable(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectVariables_pasted = graphql.FieldInfo[*executionContext]{Object: "ProjectVariables", Child: childFields_String}
 
 func (ec *executionContext) _ProjectVariables_pasted(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariables) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariables_pasted(ctx, field)
-		},
+		&fieldInfo_ProjectVariables_pasted,
 		func(ctx context.Context) (any, error) {
 			return obj.Pasted, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariables_pasted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariables", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVariables_removed = graphql.FieldInfo[*executionContext]{Object: "ProjectVariables", Child: childFields_String}
 
 func (ec *executionContext) _ProjectVariables_removed(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVariables) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVariables_removed(ctx, field)
-		},
+		&fieldInfo_ProjectVariables_removed,
 		func(ctx context.Context) (any, error) {
 			return obj.Removed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVariables_removed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVariables", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVersion_number = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectVersion_number(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_number(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_number,
 		func(ctx context.Context) (any, error) {
 			return obj.Number, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectVersion_apps = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", ChildObject: "VersionApp"}
 
 func (ec *executionContext) _ProjectVersion_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_apps(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.VersionApp) graphql.Marshaler {
-			return ec.marshalNVersionApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionAppᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVersionApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionAppᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectVersion",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VersionApp(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectVersion_rollbackOf = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectVersion_rollbackOf(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_rollbackOf(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_rollbackOf,
 		func(ctx context.Context) (any, error) {
 			return obj.RollbackOf, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_rollbackOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectVersion_completed = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectVersion_completed(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_completed(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_completed,
 		func(ctx context.Context) (any, error) {
 			return obj.Completed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_completed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectVersion_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", Child: childFields_String}
 
 func (ec *executionContext) _ProjectVersion_actor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_actor(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "String")
-}
+
+var fieldInfo_ProjectVersion_createdAt = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectVersion_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_createdAt(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectVersion_commit = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", ChildObject: "GitCommit"}
 
 func (ec *executionContext) _ProjectVersion_commit(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_commit(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_commit,
 		func(ctx context.Context) (any, error) {
 			return obj.Commit, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.GitCommit) graphql.Marshaler {
-			return ec.marshalOGitCommit2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐGitCommit(ctx, selections, v)
-		},
+
+		ec.marshalOGitCommit2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐGitCommit,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_commit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectVersion",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_GitCommit(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectVersion_origin = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", ChildObject: "Origin"}
 
 func (ec *executionContext) _ProjectVersion_origin(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_origin(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_origin,
 		func(ctx context.Context) (any, error) {
 			return obj.Origin, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Origin) graphql.Marshaler {
-			return ec.marshalOOrigin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOrigin(ctx, selections, v)
-		},
+
+		ec.marshalOOrigin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOrigin,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_origin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectVersion",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Origin(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectVersion_verdict = graphql.FieldInfo[*executionContext]{Object: "ProjectVersion", ChildObject: "VersionVerdict"}
 
 func (ec *executionContext) _ProjectVersion_verdict(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectVersion_verdict(ctx, field)
-		},
+		&fieldInfo_ProjectVersion_verdict,
 		func(ctx context.Context) (any, error) {
 			return obj.Verdict, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VersionVerdict) graphql.Marshaler {
-			return ec.marshalOVersionVerdict2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionVerdict(ctx, selections, v)
-		},
+
+		ec.marshalOVersionVerdict2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionVerdict,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectVersion_verdict(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectVersion",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VersionVerdict(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveProjectPayload_plan = graphql.FieldInfo[*executionContext]{Object: "RemoveProjectPayload", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _RemoveProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *RemoveProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveProjectPayload_plan(ctx, field)
-		},
+		&fieldInfo_RemoveProjectPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RestartProjectPayload_apps = graphql.FieldInfo[*executionContext]{Object: "RestartProjectPayload", Child: childFields_String}
 
 func (ec *executionContext) _RestartProjectPayload_apps(ctx context.Context, field graphql.CollectedField, obj *RestartProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartProjectPayload_apps(ctx, field)
-		},
+		&fieldInfo_RestartProjectPayload_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚕstringᚄ,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RestartProjectPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RestartProjectPayload", field, false, false, "String")
-}
+
+var fieldInfo_RestartProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RestartProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RestartProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestartProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RestartProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_RestartProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RestartProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RestartProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RollbackProjectPayload_plan = graphql.FieldInfo[*executionContext]{Object: "RollbackProjectPayload", ChildObject: "ProjectPlan"}
 
 func (ec *executionContext) _RollbackProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *RollbackProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackProjectPayload_plan(ctx, field)
-		},
+		&fieldInfo_RollbackProjectPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
-			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
-		},
+
+		ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RollbackProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RollbackProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RollbackProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RollbackProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RollbackProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RollbackProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_RollbackProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RollbackProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RollbackProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_SetProjectVariablesPayload_changed = graphql.FieldInfo[*executionContext]{Object: "SetProjectVariablesPayload", Child: childFields_String}
 
 func (ec *executionContext) _SetProjectVariablesPayload_changed(ctx context.Context, field graphql.CollectedField, obj *model.SetProjectVariablesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetProjectVariablesPayload_changed(ctx, field)
-		},
+		&fieldInfo_SetProjectVariablesPayload_changed,
 		func(ctx context.Context) (any, error) {
 			return obj.Changed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetProjectVariablesPayload_changed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetProjectVariablesPayload", field, false, false, "String")
-}
+
+var fieldInfo_SetProjectVariablesPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetProjectVariablesPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetProjectVariablesPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.SetProjectVariablesPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetProjectVariablesPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetProjectVariablesPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetProjectVariablesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetProjectVariablesPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_StartBackup_status = graphql.FieldInfo[*executionContext]{Object: "StartBackup", Child: childFields_VolumeJobStatus}
 
 func (ec *executionContext) _StartBackup_status(ctx context.Context, field graphql.CollectedField, obj *model.StartBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartBackup_status(ctx, field)
-		},
+		&fieldInfo_StartBackup_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeJobStatus) graphql.Marshaler {
-			return ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartBackup_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartBackup", field, false, false, "VolumeJobStatus")
-}
+
+var fieldInfo_StartBackup_statusReason = graphql.FieldInfo[*executionContext]{Object: "StartBackup", Child: childFields_String}
 
 func (ec *executionContext) _StartBackup_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.StartBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartBackup_statusReason(ctx, field)
-		},
+		&fieldInfo_StartBackup_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartBackup_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartBackup", field, false, false, "String")
-}
+
+var fieldInfo_StartBackup_backups = graphql.FieldInfo[*executionContext]{Object: "StartBackup", Child: childFields_Map}
 
 func (ec *executionContext) _StartBackup_backups(ctx context.Context, field graphql.CollectedField, obj *model.StartBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartBackup_backups(ctx, field)
-		},
+		&fieldInfo_StartBackup_backups,
 		func(ctx context.Context) (any, error) {
 			return obj.Backups, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartBackup_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartBackup", field, false, false, "Map")
-}
+
+var fieldInfo_StartBackup_expiresAt = graphql.FieldInfo[*executionContext]{Object: "StartBackup", Child: childFields_Time}
 
 func (ec *executionContext) _StartBackup_expiresAt(ctx context.Context, field graphql.CollectedField, obj *model.StartBackup) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartBackup_expiresAt(ctx, field)
-		},
+		&fieldInfo_StartBackup_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartBackup_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartBackup", field, false, false, "Time")
-}
+
+var fieldInfo_StartProjectPayload_apps = graphql.FieldInfo[*executionContext]{Object: "StartProjectPayload", Child: childFields_String}
 
 func (ec *executionContext) _StartProjectPayload_apps(ctx context.Context, field graphql.CollectedField, obj *StartProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartProjectPayload_apps(ctx, field)
-		},
+		&fieldInfo_StartProjectPayload_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚕstringᚄ,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_StartProjectPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartProjectPayload", field, false, false, "String")
-}
+
+var fieldInfo_StartProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "StartProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _StartProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StartProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StartProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_StartProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StartProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StartProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_StopProjectPayload_apps = graphql.FieldInfo[*executionContext]{Object: "StopProjectPayload", Child: childFields_String}
 
 func (ec *executionContext) _StopProjectPayload_apps(ctx context.Context, field graphql.CollectedField, obj *StopProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StopProjectPayload_apps(ctx, field)
-		},
+		&fieldInfo_StopProjectPayload_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalOString2ᚕstringᚄ,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_StopProjectPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StopProjectPayload", field, false, false, "String")
-}
+
+var fieldInfo_StopProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "StopProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _StopProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StopProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_StopProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_StopProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_StopProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("StopProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_UndoPoint_id = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_String}
 
 func (ec *executionContext) _UndoPoint_id(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_id(ctx, field)
-		},
+		&fieldInfo_UndoPoint_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "String")
-}
+
+var fieldInfo_UndoPoint_version = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Int}
 
 func (ec *executionContext) _UndoPoint_version(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_version(ctx, field)
-		},
+		&fieldInfo_UndoPoint_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Int")
-}
+
+var fieldInfo_UndoPoint_before = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Int}
 
 func (ec *executionContext) _UndoPoint_before(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_before(ctx, field)
-		},
+		&fieldInfo_UndoPoint_before,
 		func(ctx context.Context) (any, error) {
 			return obj.Before, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Int")
-}
+
+var fieldInfo_UndoPoint_oneOffImage = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_String}
 
 func (ec *executionContext) _UndoPoint_oneOffImage(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_oneOffImage(ctx, field)
-		},
+		&fieldInfo_UndoPoint_oneOffImage,
 		func(ctx context.Context) (any, error) {
 			return obj.OneOffImage, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_oneOffImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "String")
-}
+
+var fieldInfo_UndoPoint_status = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_VolumeJobStatus}
 
 func (ec *executionContext) _UndoPoint_status(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_status(ctx, field)
-		},
+		&fieldInfo_UndoPoint_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeJobStatus) graphql.Marshaler {
-			return ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "VolumeJobStatus")
-}
+
+var fieldInfo_UndoPoint_statusReason = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_String}
 
 func (ec *executionContext) _UndoPoint_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_statusReason(ctx, field)
-		},
+		&fieldInfo_UndoPoint_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "String")
-}
+
+var fieldInfo_UndoPoint_dataAt = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Time}
 
 func (ec *executionContext) _UndoPoint_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_dataAt(ctx, field)
-		},
+		&fieldInfo_UndoPoint_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Time")
-}
+
+var fieldInfo_UndoPoint_expiresAt = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Time}
 
 func (ec *executionContext) _UndoPoint_expiresAt(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_expiresAt(ctx, field)
-		},
+		&fieldInfo_UndoPoint_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Time")
-}
+
+var fieldInfo_UndoPoint_retry = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Boolean}
 
 func (ec *executionContext) _UndoPoint_retry(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_retry(ctx, field)
-		},
+		&fieldInfo_UndoPoint_retry,
 		func(ctx context.Context) (any, error) {
 			return obj.Retry, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_retry(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Boolean")
-}
+
+var fieldInfo_UndoPoint_undone = graphql.FieldInfo[*executionContext]{Object: "UndoPoint", Child: childFields_Boolean}
 
 func (ec *executionContext) _UndoPoint_undone(ctx context.Context, field graphql.CollectedField, obj *model.UndoPoint) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoPoint_undone(ctx, field)
-		},
+		&fieldInfo_UndoPoint_undone,
 		func(ctx context.Context) (any, error) {
 			return obj.Undone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoPoint_undone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoPoint", field, false, false, "Boolean")
-}
+
+var fieldInfo_UndoVolume_name = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_String}
 
 func (ec *executionContext) _UndoVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_name(ctx, field)
-		},
+		&fieldInfo_UndoVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "String")
-}
+
+var fieldInfo_UndoVolume_backup = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_String}
 
 func (ec *executionContext) _UndoVolume_backup(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_backup(ctx, field)
-		},
+		&fieldInfo_UndoVolume_backup,
 		func(ctx context.Context) (any, error) {
 			return obj.Backup, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "String")
-}
+
+var fieldInfo_UndoVolume_restored = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_Boolean}
 
 func (ec *executionContext) _UndoVolume_restored(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_restored(ctx, field)
-		},
+		&fieldInfo_UndoVolume_restored,
 		func(ctx context.Context) (any, error) {
 			return obj.Restored, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_restored(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "Boolean")
-}
+
+var fieldInfo_UndoVolume_keptAs = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_String}
 
 func (ec *executionContext) _UndoVolume_keptAs(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_keptAs(ctx, field)
-		},
+		&fieldInfo_UndoVolume_keptAs,
 		func(ctx context.Context) (any, error) {
 			return obj.KeptAs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "String")
-}
+
+var fieldInfo_UndoVolume_reason = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_String}
 
 func (ec *executionContext) _UndoVolume_reason(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_reason(ctx, field)
-		},
+		&fieldInfo_UndoVolume_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "String")
-}
+
+var fieldInfo_UndoVolume_undecided = graphql.FieldInfo[*executionContext]{Object: "UndoVolume", Child: childFields_Boolean}
 
 func (ec *executionContext) _UndoVolume_undecided(ctx context.Context, field graphql.CollectedField, obj *model.UndoVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UndoVolume_undecided(ctx, field)
-		},
+		&fieldInfo_UndoVolume_undecided,
 		func(ctx context.Context) (any, error) {
 			return obj.Undecided, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_UndoVolume_undecided(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UndoVolume", field, false, false, "Boolean")
-}
+
+var fieldInfo_VersionApp_name = graphql.FieldInfo[*executionContext]{Object: "VersionApp", Child: childFields_String}
 
 func (ec *executionContext) _VersionApp_name(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VersionApp_name(ctx, field)
-		},
+		&fieldInfo_VersionApp_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VersionApp_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "String")
-}
+
+var fieldInfo_VersionApp_release = graphql.FieldInfo[*executionContext]{Object: "VersionApp", Child: childFields_Int}
 
 func (ec *executionContext) _VersionApp_release(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VersionApp_release(ctx, field)
-		},
+		&fieldInfo_VersionApp_release,
 		func(ctx context.Context) (any, error) {
 			return obj.Release, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VersionApp_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "Int")
-}
+
+var fieldInfo_VersionApp_replicas = graphql.FieldInfo[*executionContext]{Object: "VersionApp", Child: childFields_Int}
 
 func (ec *executionContext) _VersionApp_replicas(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VersionApp_replicas(ctx, field)
-		},
+		&fieldInfo_VersionApp_replicas,
 		func(ctx context.Context) (any, error) {
 			return obj.Replicas, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VersionApp_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "Int")
-}
+
+var fieldInfo_VersionVerdict_result = graphql.FieldInfo[*executionContext]{Object: "VersionVerdict", Child: childFields_VersionResult}
 
 func (ec *executionContext) _VersionVerdict_result(ctx context.Context, field graphql.CollectedField, obj *model.VersionVerdict) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VersionVerdict_result(ctx, field)
-		},
+		&fieldInfo_VersionVerdict_result,
 		func(ctx context.Context) (any, error) {
 			return obj.Result, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VersionResult) graphql.Marshaler {
-			return ec.marshalNVersionResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionResult(ctx, selections, v)
-		},
+
+		ec.marshalNVersionResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionResult,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VersionVerdict_result(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VersionVerdict", field, false, false, "VersionResult")
-}
+
+var fieldInfo_VersionVerdict_reason = graphql.FieldInfo[*executionContext]{Object: "VersionVerdict", Child: childFields_String}
 
 func (ec *executionContext) _VersionVerdict_reason(ctx context.Context, field graphql.CollectedField, obj *model.VersionVerdict) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VersionVerdict_reason(ctx, field)
-		},
+		&fieldInfo_VersionVerdict_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_VersionVerdict_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VersionVerdict", field, false, false, "String")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -6752,6 +5704,7 @@ func (ec *executionContext) _AppliedProject(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6790,6 +5743,7 @@ func (ec *executionContext) _ApplyComposePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6828,6 +5782,7 @@ func (ec *executionContext) _ApplyProjectPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6866,6 +5821,7 @@ func (ec *executionContext) _ApplyProjectVariablesPayload(ctx context.Context, s
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6909,6 +5865,7 @@ func (ec *executionContext) _Bind(ctx context.Context, sel ast.SelectionSet, obj
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -6952,6 +5909,7 @@ func (ec *executionContext) _Checkout(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7000,6 +5958,7 @@ func (ec *executionContext) _CheckoutPath(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7038,6 +5997,7 @@ func (ec *executionContext) _ComposeFile(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7091,6 +6051,7 @@ func (ec *executionContext) _ComposeFinding(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7159,6 +6120,7 @@ func (ec *executionContext) _ComposePlan(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7212,6 +6174,7 @@ func (ec *executionContext) _ComposeService(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7260,6 +6223,7 @@ func (ec *executionContext) _Dependency(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7303,6 +6267,7 @@ func (ec *executionContext) _GitCommit(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7346,6 +6311,7 @@ func (ec *executionContext) _InputFile(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7389,6 +6355,7 @@ func (ec *executionContext) _LeftVolume(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7432,6 +6399,7 @@ func (ec *executionContext) _Member(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7470,6 +6438,7 @@ func (ec *executionContext) _Origin(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7518,6 +6487,7 @@ func (ec *executionContext) _PlannedApp(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7651,6 +6621,7 @@ func (ec *executionContext) _Project(ctx context.Context, sel ast.SelectionSet, 
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7749,6 +6720,7 @@ func (ec *executionContext) _ProjectChange(ctx context.Context, sel ast.Selectio
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7797,6 +6769,7 @@ func (ec *executionContext) _ProjectConnection(ctx context.Context, sel ast.Sele
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7835,6 +6808,7 @@ func (ec *executionContext) _ProjectEdge(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -7923,6 +6897,7 @@ func (ec *executionContext) _ProjectPlan(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8001,6 +6976,7 @@ func (ec *executionContext) _ProjectUndo(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8054,6 +7030,7 @@ func (ec *executionContext) _ProjectVariable(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8097,6 +7074,7 @@ func (ec *executionContext) _ProjectVariables(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8170,6 +7148,7 @@ func (ec *executionContext) _ProjectVersion(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8208,6 +7187,7 @@ func (ec *executionContext) _RemoveProjectPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8246,6 +7226,7 @@ func (ec *executionContext) _RestartProjectPayload(ctx context.Context, sel ast.
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8284,6 +7265,7 @@ func (ec *executionContext) _RollbackProjectPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8322,6 +7304,7 @@ func (ec *executionContext) _SetProjectVariablesPayload(ctx context.Context, sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8370,6 +7353,7 @@ func (ec *executionContext) _StartBackup(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8408,6 +7392,7 @@ func (ec *executionContext) _StartProjectPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8446,6 +7431,7 @@ func (ec *executionContext) _StopProjectPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8524,6 +7510,7 @@ func (ec *executionContext) _UndoPoint(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8582,6 +7569,7 @@ func (ec *executionContext) _UndoVolume(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8625,6 +7613,7 @@ func (ec *executionContext) _VersionApp(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8663,6 +7652,7 @@ func (ec *executionContext) _VersionVerdict(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -8718,14 +7708,11 @@ func (ec *executionContext) marshalNBind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmust
 		fc.Result = &v[i]
 		return ec.marshalNBind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNBindInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx context.Context, v any) (model.Bind, error) {
@@ -8763,14 +7750,11 @@ func (ec *executionContext) marshalNCheckoutPath2ᚕgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNCheckoutPath2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckoutPath(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNCheckoutPathInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckoutPath(ctx context.Context, v any) (model.CheckoutPath, error) {
@@ -8793,14 +7777,11 @@ func (ec *executionContext) marshalNComposeFinding2ᚕgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNComposeFinding2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeFinding(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNComposeHostInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeHostInput(ctx context.Context, v any) (model.ComposeHostInput, error) {
@@ -8818,14 +7799,11 @@ func (ec *executionContext) marshalNComposeService2ᚕgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNComposeService2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐComposeService(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNDependency2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx context.Context, sel ast.SelectionSet, v model.Dependency) graphql.Marshaler {
@@ -8838,14 +7816,11 @@ func (ec *executionContext) marshalNDependency2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNDependency2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx context.Context, v any) (model.DependencyCondition, error) {
@@ -8878,14 +7853,11 @@ func (ec *executionContext) marshalNInputFile2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNInputFile2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputFile(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNInputFileInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInputFile(ctx context.Context, v any) (model.InputFile, error) {
@@ -8918,14 +7890,11 @@ func (ec *executionContext) marshalNLeftVolume2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNLeftVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNPlannedApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedApp(ctx context.Context, sel ast.SelectionSet, v model.PlannedApp) graphql.Marshaler {
@@ -8938,14 +7907,11 @@ func (ec *executionContext) marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNPlannedApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedApp(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProject2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Project) graphql.Marshaler {
@@ -8954,14 +7920,11 @@ func (ec *executionContext) marshalNProject2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx context.Context, sel ast.SelectionSet, v *model.Project) graphql.Marshaler {
@@ -8997,14 +7960,11 @@ func (ec *executionContext) marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNProjectEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProjectEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdge(ctx context.Context, sel ast.SelectionSet, v *model.ProjectEdge) graphql.Marshaler {
@@ -9040,14 +8000,11 @@ func (ec *executionContext) marshalNProjectVariable2ᚕgithubᚗcomᚋmusterᚑc
 		fc.Result = &v[i]
 		return ec.marshalNProjectVariable2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariable(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNProjectVariableStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVariableStatus(ctx context.Context, v any) (model.ProjectVariableStatus, error) {
@@ -9071,14 +8028,11 @@ func (ec *executionContext) marshalNProjectVersion2ᚕᚖgithubᚗcomᚋmuster�
 		fc.Result = &v[i]
 		return ec.marshalNProjectVersion2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersion(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProjectVersion2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersion(ctx context.Context, sel ast.SelectionSet, v *model.ProjectVersion) graphql.Marshaler {
@@ -9129,14 +8083,11 @@ func (ec *executionContext) marshalNUndoPoint2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNUndoPoint2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoPoint(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNUndoStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoStatus(ctx context.Context, v any) (model.UndoStatus, error) {
@@ -9164,14 +8115,11 @@ func (ec *executionContext) marshalNUndoVolume2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNUndoVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐUndoVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVersionApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionApp(ctx context.Context, sel ast.SelectionSet, v model.VersionApp) graphql.Marshaler {
@@ -9184,14 +8132,11 @@ func (ec *executionContext) marshalNVersionApp2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNVersionApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionApp(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNVersionResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionResult(ctx context.Context, v any) (model.VersionResult, error) {

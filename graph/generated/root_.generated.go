@@ -5,12 +5,12 @@ package generated
 import (
 	"bytes"
 	"context"
-	"fmt"
+	"errors"
 	"sync/atomic"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
-	gqlparser "github.com/vektah/gqlparser/v2"
+	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 )
 
@@ -80,9 +80,46 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 	return 0, false
 }
 
+// VariableCoercer returns the function the executor calls to coerce a variable
+// value of a custom scalar, or of an input object with its own unmarshaler,
+// before the operation runs. It returns nil when the schema has no such type.
+func (e *executableSchema) VariableCoercer(opCtx *graphql.OperationContext) func(ctx context.Context, typeName string, value any) (bool, error) {
+	ec := newExecutionContext(opCtx, e, nil)
+	return func(ctx context.Context, typeName string, value any) (bool, error) {
+		switch typeName {
+		case "Bytes":
+			_, err := ec.unmarshalNBytes2ᚕbyte(ctx, value)
+			return true, err
+		case "Cursor":
+			_, err := ec.unmarshalNCursor2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, value)
+			return true, err
+		case "Duration":
+			_, err := ec.unmarshalNDuration2timeᚐDuration(ctx, value)
+			return true, err
+		case "Int64":
+			_, err := ec.unmarshalNInt642int64(ctx, value)
+			return true, err
+		case "JSON":
+			_, err := ec.unmarshalNJSON2map(ctx, value)
+			return true, err
+		case "Map":
+			_, err := ec.unmarshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, value)
+			return true, err
+		case "ReasonCode":
+			_, err := ec.unmarshalNReasonCode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReasonCode(ctx, value)
+			return true, err
+		case "Time":
+			_, err := ec.unmarshalNTime2timeᚐTime(ctx, value)
+			return true, err
+		}
+		return false, nil
+	}
+}
+
 func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 	opCtx := graphql.GetOperationContext(ctx)
-	ec := newExecutionContext(opCtx, e, make(chan graphql.DeferredResult))
+	ec := newExecutionContext(opCtx, e, nil)
+	ec.BindDeferred(ctx)
 	inputUnmarshalers := func() *graphql.InputUnmarshalerIndex {
 		return graphql.NewInputUnmarshalerIndex(
 			graphql.NewInputUnmarshaler("AcceptVolumeInput", ec.unmarshalInputAcceptVolumeInput),
@@ -287,23 +324,22 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 				first = false
 				ctx = graphql.WithLazyInputUnmarshalerIndex(ctx, inputUnmarshalers)
 				data = ec._Query(ctx, opCtx.Operation.SelectionSet)
+				ec.ReleaseDeferred()
 			} else {
-				if atomic.LoadInt32(&ec.PendingDeferred) > 0 {
-					result := <-ec.DeferredResults
-					atomic.AddInt32(&ec.PendingDeferred, -1)
-					data = result.Result
-					response.Path = result.Path
-					response.Label = result.Label
-					response.Errors = result.Errors
-				} else {
+				result, ok := ec.NextDeferredResult(ctx)
+				if !ok {
 					return nil
 				}
+				data = result.Result
+				response.Path = result.Path
+				response.Label = result.Label
+				response.Errors = result.Errors
 			}
 			var buf bytes.Buffer
 			data.MarshalGQL(&buf)
 			response.Data = buf.Bytes()
 			if atomic.LoadInt32(&ec.Deferred) > 0 {
-				hasNext := atomic.LoadInt32(&ec.PendingDeferred) > 0
+				hasNext := ec.HasNextDeferred()
 				response.HasNext = &hasNext
 			}
 
@@ -369,6788 +405,5955 @@ func newExecutionContext(
 var sources = []*ast.Source{}
 var parsedSchema = gqlparser.MustLoadSchema(sources...)
 
-// childFields_* functions provide shared child field context lookups.
-// Each function is generated once per unique object type, deduplicating the
-// switch statements that were previously inlined in every fieldContext_* function.
-
-func (ec *executionContext) childFields_AcceptVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_AcceptVolumePayload_volume(ctx, field)
-	case "revision":
-		return ec.fieldContext_AcceptVolumePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AcceptVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_AccessKey(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_AccessKey_id(ctx, field)
-	case "name":
-		return ec.fieldContext_AccessKey_name(ctx, field)
-	case "role":
-		return ec.fieldContext_AccessKey_role(ctx, field)
-	case "scope":
-		return ec.fieldContext_AccessKey_scope(ctx, field)
-	case "nodeUid":
-		return ec.fieldContext_AccessKey_nodeUid(ctx, field)
-	case "parent":
-		return ec.fieldContext_AccessKey_parent(ctx, field)
-	case "status":
-		return ec.fieldContext_AccessKey_status(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_AccessKey_createdAt(ctx, field)
-	case "createdBy":
-		return ec.fieldContext_AccessKey_createdBy(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_AccessKey_expiresAt(ctx, field)
-	case "revokedAt":
-		return ec.fieldContext_AccessKey_revokedAt(ctx, field)
-	case "lastUsedAt":
-		return ec.fieldContext_AccessKey_lastUsedAt(ctx, field)
-	case "formerUntil":
-		return ec.fieldContext_AccessKey_formerUntil(ctx, field)
-	case "revision":
-		return ec.fieldContext_AccessKey_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AccessKey", field.Name)
-}
-
-func (ec *executionContext) childFields_AccessKeyConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_AccessKeyConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_AccessKeyConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_AccessKeyConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_AccessKeyConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AccessKeyConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_AccessKeyEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_AccessKeyEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_AccessKeyEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AccessKeyEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_AddAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "target":
-		return ec.fieldContext_AddAlertTargetPayload_target(ctx, field)
-	case "signingKey":
-		return ec.fieldContext_AddAlertTargetPayload_signingKey(ctx, field)
-	case "revision":
-		return ec.fieldContext_AddAlertTargetPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AddAlertTargetPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_AddHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "certificate":
-		return ec.fieldContext_AddHostCertificatePayload_certificate(ctx, field)
-	case "revision":
-		return ec.fieldContext_AddHostCertificatePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AddHostCertificatePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_AdoptInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_AdoptInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_AdoptInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AdoptInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_AgentRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_AgentRequest_id(ctx, field)
-	case "log":
-		return ec.fieldContext_AgentRequest_log(ctx, field)
-	case "appLog":
-		return ec.fieldContext_AgentRequest_appLog(ctx, field)
-	case "check":
-		return ec.fieldContext_AgentRequest_check(ctx, field)
-	case "exec":
-		return ec.fieldContext_AgentRequest_exec(ctx, field)
-	case "probe":
-		return ec.fieldContext_AgentRequest_probe(ctx, field)
-	case "fill":
-		return ec.fieldContext_AgentRequest_fill(ctx, field)
-	case "fillState":
-		return ec.fieldContext_AgentRequest_fillState(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AgentRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_Alert(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Alert_id(ctx, field)
-	case "subject":
-		return ec.fieldContext_Alert_subject(ctx, field)
-	case "severity":
-		return ec.fieldContext_Alert_severity(ctx, field)
-	case "summary":
-		return ec.fieldContext_Alert_summary(ctx, field)
-	case "since":
-		return ec.fieldContext_Alert_since(ctx, field)
-	case "targets":
-		return ec.fieldContext_Alert_targets(ctx, field)
-	case "silenced":
-		return ec.fieldContext_Alert_silenced(ctx, field)
-	case "over":
-		return ec.fieldContext_Alert_over(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Alert", field.Name)
-}
-
-func (ec *executionContext) childFields_AlertSettings(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "alerts":
-		return ec.fieldContext_AlertSettings_alerts(ctx, field)
-	case "alertAfter":
-		return ec.fieldContext_AlertSettings_alertAfter(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AlertSettings", field.Name)
-}
-
-func (ec *executionContext) childFields_AlertSilence(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "subject":
-		return ec.fieldContext_AlertSilence_subject(ctx, field)
-	case "until":
-		return ec.fieldContext_AlertSilence_until(ctx, field)
-	case "reason":
-		return ec.fieldContext_AlertSilence_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AlertSilence", field.Name)
-}
-
-func (ec *executionContext) childFields_AlertTarget(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_AlertTarget_name(ctx, field)
-	case "service":
-		return ec.fieldContext_AlertTarget_service(ctx, field)
-	case "after":
-		return ec.fieldContext_AlertTarget_after(ctx, field)
-	case "heartbeatEvery":
-		return ec.fieldContext_AlertTarget_heartbeatEvery(ctx, field)
-	case "waiting":
-		return ec.fieldContext_AlertTarget_waiting(ctx, field)
-	case "deliveredAt":
-		return ec.fieldContext_AlertTarget_deliveredAt(ctx, field)
-	case "problem":
-		return ec.fieldContext_AlertTarget_problem(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AlertTarget", field.Name)
-}
-
-func (ec *executionContext) childFields_Alerting(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "targets":
-		return ec.fieldContext_Alerting_targets(ctx, field)
-	case "alerts":
-		return ec.fieldContext_Alerting_alerts(ctx, field)
-	case "alertCount":
-		return ec.fieldContext_Alerting_alertCount(ctx, field)
-	case "silences":
-		return ec.fieldContext_Alerting_silences(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Alerting", field.Name)
-}
-
-func (ec *executionContext) childFields_AllowProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "project":
-		return ec.fieldContext_AllowProjectPayload_project(ctx, field)
-	case "revision":
-		return ec.fieldContext_AllowProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AllowProjectPayload", field.Name)
+// childFields_* are the FieldContext.Child of fields whose type has no fields to select,
+// one per type, shared by every field returning it. Fields returning an object get theirs
+// from graphql.NewFieldContext, which finds the child fields through LookupFieldInfo.
+
+func childFields_AppAction(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type AppAction does not have child fields")
 }
 
-func (ec *executionContext) childFields_AnswerAgentRequestPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "wanted":
-		return ec.fieldContext_AnswerAgentRequestPayload_wanted(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AnswerAgentRequestPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_App(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_App_id(ctx, field)
-	case "project":
-		return ec.fieldContext_App_project(ctx, field)
-	case "member":
-		return ec.fieldContext_App_member(ctx, field)
-	case "name":
-		return ec.fieldContext_App_name(ctx, field)
-	case "address":
-		return ec.fieldContext_App_address(ctx, field)
-	case "domainName":
-		return ec.fieldContext_App_domainName(ctx, field)
-	case "replicas":
-		return ec.fieldContext_App_replicas(ctx, field)
-	case "readyReplicas":
-		return ec.fieldContext_App_readyReplicas(ctx, field)
-	case "updatedReplicas":
-		return ec.fieldContext_App_updatedReplicas(ctx, field)
-	case "waitingReplicas":
-		return ec.fieldContext_App_waitingReplicas(ctx, field)
-	case "status":
-		return ec.fieldContext_App_status(ctx, field)
-	case "state":
-		return ec.fieldContext_App_state(ctx, field)
-	case "severity":
-		return ec.fieldContext_App_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_App_reason(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_App_statusReason(ctx, field)
-	case "desired":
-		return ec.fieldContext_App_desired(ctx, field)
-	case "paused":
-		return ec.fieldContext_App_paused(ctx, field)
-	case "targetRelease":
-		return ec.fieldContext_App_targetRelease(ctx, field)
-	case "currentRelease":
-		return ec.fieldContext_App_currentRelease(ctx, field)
-	case "previousRelease":
-		return ec.fieldContext_App_previousRelease(ctx, field)
-	case "latestRelease":
-		return ec.fieldContext_App_latestRelease(ctx, field)
-	case "rollout":
-		return ec.fieldContext_App_rollout(ctx, field)
-	case "backupPolicy":
-		return ec.fieldContext_App_backupPolicy(ctx, field)
-	case "alertSettings":
-		return ec.fieldContext_App_alertSettings(ctx, field)
-	case "volumeRecords":
-		return ec.fieldContext_App_volumeRecords(ctx, field)
-	case "releases":
-		return ec.fieldContext_App_releases(ctx, field)
-	case "services":
-		return ec.fieldContext_App_services(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_App_createdAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_App_revision(ctx, field)
-	case "hosts":
-		return ec.fieldContext_App_hosts(ctx, field)
-	case "requests":
-		return ec.fieldContext_App_requests(ctx, field)
-	case "requestHistory":
-		return ec.fieldContext_App_requestHistory(ctx, field)
-	case "why":
-		return ec.fieldContext_App_why(ctx, field)
-	case "inProject":
-		return ec.fieldContext_App_inProject(ctx, field)
-	case "jobs":
-		return ec.fieldContext_App_jobs(ctx, field)
-	case "usedImage":
-		return ec.fieldContext_App_usedImage(ctx, field)
-	case "usedSecrets":
-		return ec.fieldContext_App_usedSecrets(ctx, field)
-	case "usedVolumes":
-		return ec.fieldContext_App_usedVolumes(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_App_reasonCode(ctx, field)
-	case "reasonSubject":
-		return ec.fieldContext_App_reasonSubject(ctx, field)
-	case "stateReason":
-		return ec.fieldContext_App_stateReason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type App", field.Name)
-}
-
-func (ec *executionContext) childFields_AppChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_AppChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_AppChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_AppChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_AppChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_AppChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_AppChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_AppChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_AppChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_AppChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_AppChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_AppChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_AppChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_AppChange_left(ctx, field)
-	case "app":
-		return ec.fieldContext_AppChange_app(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppChange", field.Name)
-}
-
-func (ec *executionContext) childFields_AppConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_AppConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_AppConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_AppConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_AppConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_AppEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_AppEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_AppEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_AppLogPiece(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "lines":
-		return ec.fieldContext_AppLogPiece_lines(ctx, field)
-	case "packedLines":
-		return ec.fieldContext_AppLogPiece_packedLines(ctx, field)
-	case "notes":
-		return ec.fieldContext_AppLogPiece_notes(ctx, field)
-	case "unrecorded":
-		return ec.fieldContext_AppLogPiece_unrecorded(ctx, field)
-	case "place":
-		return ec.fieldContext_AppLogPiece_place(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppLogPiece", field.Name)
-}
-
-func (ec *executionContext) childFields_AppLogRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "key":
-		return ec.fieldContext_AppLogRequest_key(ctx, field)
-	case "filter":
-		return ec.fieldContext_AppLogRequest_filter(ctx, field)
-	case "from":
-		return ec.fieldContext_AppLogRequest_from(ctx, field)
-	case "back":
-		return ec.fieldContext_AppLogRequest_back(ctx, field)
-	case "wait":
-		return ec.fieldContext_AppLogRequest_wait(ctx, field)
-	case "processes":
-		return ec.fieldContext_AppLogRequest_processes(ctx, field)
-	case "compress":
-		return ec.fieldContext_AppLogRequest_compress(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppLogRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_AppPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "creates":
-		return ec.fieldContext_AppPlan_creates(ctx, field)
-	case "release":
-		return ec.fieldContext_AppPlan_release(ctx, field)
-	case "changes":
-		return ec.fieldContext_AppPlan_changes(ctx, field)
-	case "placements":
-		return ec.fieldContext_AppPlan_placements(ctx, field)
-	case "volumes":
-		return ec.fieldContext_AppPlan_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_AppPlan_warnings(ctx, field)
-	case "newHosts":
-		return ec.fieldContext_AppPlan_newHosts(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppPlan", field.Name)
-}
-
-func (ec *executionContext) childFields_AppliedProject(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "source":
-		return ec.fieldContext_AppliedProject_source(ctx, field)
-	case "version":
-		return ec.fieldContext_AppliedProject_version(ctx, field)
-	case "formerVersion":
-		return ec.fieldContext_AppliedProject_formerVersion(ctx, field)
-	case "status":
-		return ec.fieldContext_AppliedProject_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_AppliedProject_statusReason(ctx, field)
-	case "binds":
-		return ec.fieldContext_AppliedProject_binds(ctx, field)
-	case "notes":
-		return ec.fieldContext_AppliedProject_notes(ctx, field)
-	case "volumes":
-		return ec.fieldContext_AppliedProject_volumes(ctx, field)
-	case "checkout":
-		return ec.fieldContext_AppliedProject_checkout(ctx, field)
-	case "undoPoints":
-		return ec.fieldContext_AppliedProject_undoPoints(ctx, field)
-	case "undoVersion":
-		return ec.fieldContext_AppliedProject_undoVersion(ctx, field)
-	case "startBackup":
-		return ec.fieldContext_AppliedProject_startBackup(ctx, field)
-	case "undo":
-		return ec.fieldContext_AppliedProject_undo(ctx, field)
-	case "verdict":
-		return ec.fieldContext_AppliedProject_verdict(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AppliedProject", field.Name)
-}
-
-func (ec *executionContext) childFields_ApplyComposePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_ApplyComposePayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_ApplyComposePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ApplyComposePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ApplyProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_ApplyProjectPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_ApplyProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ApplyProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ApplyProjectVariablesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_ApplyProjectVariablesPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_ApplyProjectVariablesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ApplyProjectVariablesPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Assignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Assignment_id(ctx, field)
-	case "generation":
-		return ec.fieldContext_Assignment_generation(ctx, field)
-	case "machine":
-		return ec.fieldContext_Assignment_machine(ctx, field)
-	case "desired":
-		return ec.fieldContext_Assignment_desired(ctx, field)
-	case "ended":
-		return ec.fieldContext_Assignment_ended(ctx, field)
-	case "name":
-		return ec.fieldContext_Assignment_name(ctx, field)
-	case "baseImage":
-		return ec.fieldContext_Assignment_baseImage(ctx, field)
-	case "imageDigest":
-		return ec.fieldContext_Assignment_imageDigest(ctx, field)
-	case "command":
-		return ec.fieldContext_Assignment_command(ctx, field)
-	case "env":
-		return ec.fieldContext_Assignment_env(ctx, field)
-	case "cpuLimit":
-		return ec.fieldContext_Assignment_cpuLimit(ctx, field)
-	case "memLimitMb":
-		return ec.fieldContext_Assignment_memLimitMb(ctx, field)
-	case "addr":
-		return ec.fieldContext_Assignment_addr(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Assignment_volumes(ctx, field)
-	case "diskLimitMb":
-		return ec.fieldContext_Assignment_diskLimitMb(ctx, field)
-	case "drain":
-		return ec.fieldContext_Assignment_drain(ctx, field)
-	case "services":
-		return ec.fieldContext_Assignment_services(ctx, field)
-	case "entrypoint":
-		return ec.fieldContext_Assignment_entrypoint(ctx, field)
-	case "idle":
-		return ec.fieldContext_Assignment_idle(ctx, field)
-	case "capabilities":
-		return ec.fieldContext_Assignment_capabilities(ctx, field)
-	case "runtime":
-		return ec.fieldContext_Assignment_runtime(ctx, field)
-	case "lease":
-		return ec.fieldContext_Assignment_lease(ctx, field)
-	case "startsOffline":
-		return ec.fieldContext_Assignment_startsOffline(ctx, field)
-	case "project":
-		return ec.fieldContext_Assignment_project(ctx, field)
-	case "app":
-		return ec.fieldContext_Assignment_app(ctx, field)
-	case "root":
-		return ec.fieldContext_Assignment_root(ctx, field)
-	case "firstBoot":
-		return ec.fieldContext_Assignment_firstBoot(ctx, field)
-	case "rescue":
-		return ec.fieldContext_Assignment_rescue(ctx, field)
-	case "nesting":
-		return ec.fieldContext_Assignment_nesting(ctx, field)
-	case "ephemeral":
-		return ec.fieldContext_Assignment_ephemeral(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Assignment", field.Name)
-}
-
-func (ec *executionContext) childFields_AssignmentChanges(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "tag":
-		return ec.fieldContext_AssignmentChanges_tag(ctx, field)
-	case "complete":
-		return ec.fieldContext_AssignmentChanges_complete(ctx, field)
-	case "assignments":
-		return ec.fieldContext_AssignmentChanges_assignments(ctx, field)
-	case "gone":
-		return ec.fieldContext_AssignmentChanges_gone(ctx, field)
-	case "partialTag":
-		return ec.fieldContext_AssignmentChanges_partialTag(ctx, field)
-	case "partial":
-		return ec.fieldContext_AssignmentChanges_partial(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AssignmentChanges", field.Name)
-}
-
-func (ec *executionContext) childFields_Assignments(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "epoch":
-		return ec.fieldContext_Assignments_epoch(ctx, field)
-	case "desiredRevision":
-		return ec.fieldContext_Assignments_desiredRevision(ctx, field)
-	case "subnet":
-		return ec.fieldContext_Assignments_subnet(ctx, field)
-	case "instances":
-		return ec.fieldContext_Assignments_instances(ctx, field)
-	case "removeVolumes":
-		return ec.fieldContext_Assignments_removeVolumes(ctx, field)
-	case "volumeTasks":
-		return ec.fieldContext_Assignments_volumeTasks(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Assignments_volumes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Assignments", field.Name)
-}
-
-func (ec *executionContext) childFields_AuditConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_AuditConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_AuditConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_AuditConnection_pageInfo(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AuditConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_AuditEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_AuditEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_AuditEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AuditEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_AuditEntry(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_AuditEntry_at(ctx, field)
-	case "key":
-		return ec.fieldContext_AuditEntry_key(ctx, field)
-	case "name":
-		return ec.fieldContext_AuditEntry_name(ctx, field)
-	case "addr":
-		return ec.fieldContext_AuditEntry_addr(ctx, field)
-	case "action":
-		return ec.fieldContext_AuditEntry_action(ctx, field)
-	case "target":
-		return ec.fieldContext_AuditEntry_target(ctx, field)
-	case "outcome":
-		return ec.fieldContext_AuditEntry_outcome(ctx, field)
-	case "reason":
-		return ec.fieldContext_AuditEntry_reason(ctx, field)
-	case "count":
-		return ec.fieldContext_AuditEntry_count(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type AuditEntry", field.Name)
-}
-
-func (ec *executionContext) childFields_BackUpInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_BackUpInstancePayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_BackUpInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackUpInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_BackUpProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "jobs":
-		return ec.fieldContext_BackUpProjectPayload_jobs(ctx, field)
-	case "warnings":
-		return ec.fieldContext_BackUpProjectPayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_BackUpProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackUpProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_BackUpVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_BackUpVolumePayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_BackUpVolumePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackUpVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Backup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_Backup_at(ctx, field)
-	case "revision":
-		return ec.fieldContext_Backup_revision(ctx, field)
-	case "size":
-		return ec.fieldContext_Backup_size(ctx, field)
-	case "target":
-		return ec.fieldContext_Backup_target(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Backup", field.Name)
-}
-
-func (ec *executionContext) childFields_BackupHook(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_BackupHook_service(ctx, field)
-	case "volume":
-		return ec.fieldContext_BackupHook_volume(ctx, field)
-	case "before":
-		return ec.fieldContext_BackupHook_before(ctx, field)
-	case "after":
-		return ec.fieldContext_BackupHook_after(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackupHook", field.Name)
-}
-
-func (ec *executionContext) childFields_BackupPolicy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "every":
-		return ec.fieldContext_BackupPolicy_every(ctx, field)
-	case "keep":
-		return ec.fieldContext_BackupPolicy_keep(ctx, field)
-	case "keepDays":
-		return ec.fieldContext_BackupPolicy_keepDays(ctx, field)
-	case "pause":
-		return ec.fieldContext_BackupPolicy_pause(ctx, field)
-	case "before":
-		return ec.fieldContext_BackupPolicy_before(ctx, field)
-	case "after":
-		return ec.fieldContext_BackupPolicy_after(ctx, field)
-	case "verifyEvery":
-		return ec.fieldContext_BackupPolicy_verifyEvery(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackupPolicy", field.Name)
-}
-
-func (ec *executionContext) childFields_BackupStatus(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "place":
-		return ec.fieldContext_BackupStatus_place(ctx, field)
-	case "activity":
-		return ec.fieldContext_BackupStatus_activity(ctx, field)
-	case "server":
-		return ec.fieldContext_BackupStatus_server(ctx, field)
-	case "failure":
-		return ec.fieldContext_BackupStatus_failure(ctx, field)
-	case "filesSize":
-		return ec.fieldContext_BackupStatus_filesSize(ctx, field)
-	case "filesSent":
-		return ec.fieldContext_BackupStatus_filesSent(ctx, field)
-	case "room":
-		return ec.fieldContext_BackupStatus_room(ctx, field)
-	case "volumes":
-		return ec.fieldContext_BackupStatus_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_BackupStatus_warnings(ctx, field)
-	case "recovery":
-		return ec.fieldContext_BackupStatus_recovery(ctx, field)
-	case "dailyAt":
-		return ec.fieldContext_BackupStatus_dailyAt(ctx, field)
-	case "testsDownload":
-		return ec.fieldContext_BackupStatus_testsDownload(ctx, field)
-	case "lacksFiles":
-		return ec.fieldContext_BackupStatus_lacksFiles(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type BackupStatus", field.Name)
-}
-
-func (ec *executionContext) childFields_Bind(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "source":
-		return ec.fieldContext_Bind_source(ctx, field)
-	case "kind":
-		return ec.fieldContext_Bind_kind(ctx, field)
-	case "volume":
-		return ec.fieldContext_Bind_volume(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Bind", field.Name)
-}
-
-func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "state":
-		return ec.fieldContext_Brake_state(ctx, field)
-	case "reason":
-		return ec.fieldContext_Brake_reason(ctx, field)
-	case "since":
-		return ec.fieldContext_Brake_since(ctx, field)
-	case "releasesAt":
-		return ec.fieldContext_Brake_releasesAt(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Brake", field.Name)
-}
-
-func (ec *executionContext) childFields_CancelJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "runs":
-		return ec.fieldContext_CancelJobPayload_runs(ctx, field)
-	case "revision":
-		return ec.fieldContext_CancelJobPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CancelJobPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CancelOperationPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "operation":
-		return ec.fieldContext_CancelOperationPayload_operation(ctx, field)
-	case "revision":
-		return ec.fieldContext_CancelOperationPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CancelOperationPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CancelProjectMovePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "move":
-		return ec.fieldContext_CancelProjectMovePayload_move(ctx, field)
-	case "revision":
-		return ec.fieldContext_CancelProjectMovePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CancelProjectMovePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CancelRehearsalPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "rehearsal":
-		return ec.fieldContext_CancelRehearsalPayload_rehearsal(ctx, field)
-	case "revision":
-		return ec.fieldContext_CancelRehearsalPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CancelRehearsalPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CancelVolumeJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_CancelVolumeJobPayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_CancelVolumeJobPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CancelVolumeJobPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Capacity(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cpuPercent":
-		return ec.fieldContext_Capacity_cpuPercent(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Capacity_memoryMb(ctx, field)
-	case "instances":
-		return ec.fieldContext_Capacity_instances(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Capacity", field.Name)
-}
-
-func (ec *executionContext) childFields_CertificateAuthority(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "pin":
-		return ec.fieldContext_CertificateAuthority_pin(ctx, field)
-	case "notBefore":
-		return ec.fieldContext_CertificateAuthority_notBefore(ctx, field)
-	case "notAfter":
-		return ec.fieldContext_CertificateAuthority_notAfter(ctx, field)
-	case "issues":
-		return ec.fieldContext_CertificateAuthority_issues(ctx, field)
-	case "certificate":
-		return ec.fieldContext_CertificateAuthority_certificate(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CertificateAuthority", field.Name)
-}
-
-func (ec *executionContext) childFields_Change(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "revision":
-		return ec.fieldContext_Change_revision(ctx, field)
-	case "cursor":
-		return ec.fieldContext_Change_cursor(ctx, field)
-	case "at":
-		return ec.fieldContext_Change_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_Change_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_Change_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_Change_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_Change_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_Change_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_Change_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_Change_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_Change_status(ctx, field)
-	case "previousRevision":
-		return ec.fieldContext_Change_previousRevision(ctx, field)
-	case "deleted":
-		return ec.fieldContext_Change_deleted(ctx, field)
-	case "node":
-		return ec.fieldContext_Change_node(ctx, field)
-	case "instance":
-		return ec.fieldContext_Change_instance(ctx, field)
-	case "service":
-		return ec.fieldContext_Change_service(ctx, field)
-	case "condition":
-		return ec.fieldContext_Change_condition(ctx, field)
-	case "objectName":
-		return ec.fieldContext_Change_objectName(ctx, field)
-	case "problem":
-		return ec.fieldContext_Change_problem(ctx, field)
-	case "app":
-		return ec.fieldContext_Change_app(ctx, field)
-	case "release":
-		return ec.fieldContext_Change_release(ctx, field)
-	case "image":
-		return ec.fieldContext_Change_image(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Change", field.Name)
-}
-
-func (ec *executionContext) childFields_ChangeConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_ChangeConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ChangeConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_ChangeConnection_pageInfo(ctx, field)
-	case "oldest":
-		return ec.fieldContext_ChangeConnection_oldest(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ChangeConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_ChangeEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_ChangeEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_ChangeEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ChangeEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_Check(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_Check_name(ctx, field)
-	case "kind":
-		return ec.fieldContext_Check_kind(ctx, field)
-	case "command":
-		return ec.fieldContext_Check_command(ctx, field)
-	case "port":
-		return ec.fieldContext_Check_port(ctx, field)
-	case "path":
-		return ec.fieldContext_Check_path(ctx, field)
-	case "tls":
-		return ec.fieldContext_Check_tls(ctx, field)
-	case "skipVerify":
-		return ec.fieldContext_Check_skipVerify(ctx, field)
-	case "status":
-		return ec.fieldContext_Check_status(ctx, field)
-	case "body":
-		return ec.fieldContext_Check_body(ctx, field)
-	case "interval":
-		return ec.fieldContext_Check_interval(ctx, field)
-	case "timeout":
-		return ec.fieldContext_Check_timeout(ctx, field)
-	case "tries":
-		return ec.fieldContext_Check_tries(ctx, field)
-	case "pause":
-		return ec.fieldContext_Check_pause(ctx, field)
-	case "initialDelay":
-		return ec.fieldContext_Check_initialDelay(ctx, field)
-	case "failAfter":
-		return ec.fieldContext_Check_failAfter(ctx, field)
-	case "passAfter":
-		return ec.fieldContext_Check_passAfter(ctx, field)
-	case "startPeriod":
-		return ec.fieldContext_Check_startPeriod(ctx, field)
-	case "host":
-		return ec.fieldContext_Check_host(ctx, field)
-	case "headers":
-		return ec.fieldContext_Check_headers(ctx, field)
-	case "grpcService":
-		return ec.fieldContext_Check_grpcService(ctx, field)
-	case "certDays":
-		return ec.fieldContext_Check_certDays(ctx, field)
-	case "statuses":
-		return ec.fieldContext_Check_statuses(ctx, field)
-	case "method":
-		return ec.fieldContext_Check_method(ctx, field)
-	case "requestBody":
-		return ec.fieldContext_Check_requestBody(ctx, field)
-	case "json":
-		return ec.fieldContext_Check_json(ctx, field)
-	case "minBytes":
-		return ec.fieldContext_Check_minBytes(ctx, field)
-	case "query":
-		return ec.fieldContext_Check_query(ctx, field)
-	case "record":
-		return ec.fieldContext_Check_record(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Check", field.Name)
-}
-
-func (ec *executionContext) childFields_CheckHeader(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_CheckHeader_name(ctx, field)
-	case "value":
-		return ec.fieldContext_CheckHeader_value(ctx, field)
-	case "secret":
-		return ec.fieldContext_CheckHeader_secret(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CheckHeader", field.Name)
-}
-
-func (ec *executionContext) childFields_CheckProjectTagsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "following":
-		return ec.fieldContext_CheckProjectTagsPayload_following(ctx, field)
-	case "revision":
-		return ec.fieldContext_CheckProjectTagsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CheckProjectTagsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CheckRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_CheckRequest_service(ctx, field)
-	case "check":
-		return ec.fieldContext_CheckRequest_check(ctx, field)
-	case "status":
-		return ec.fieldContext_CheckRequest_status(ctx, field)
-	case "output":
-		return ec.fieldContext_CheckRequest_output(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CheckRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_CheckResult(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_CheckResult_name(ctx, field)
-	case "status":
-		return ec.fieldContext_CheckResult_status(ctx, field)
-	case "since":
-		return ec.fieldContext_CheckResult_since(ctx, field)
-	case "output":
-		return ec.fieldContext_CheckResult_output(ctx, field)
-	case "at":
-		return ec.fieldContext_CheckResult_at(ctx, field)
-	case "duration":
-		return ec.fieldContext_CheckResult_duration(ctx, field)
-	case "certificateExpiresAt":
-		return ec.fieldContext_CheckResult_certificateExpiresAt(ctx, field)
-	case "warning":
-		return ec.fieldContext_CheckResult_warning(ctx, field)
-	case "reportedAt":
-		return ec.fieldContext_CheckResult_reportedAt(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CheckResult", field.Name)
-}
-
-func (ec *executionContext) childFields_Checkout(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Checkout_id(ctx, field)
-	case "repository":
-		return ec.fieldContext_Checkout_repository(ctx, field)
-	case "paths":
-		return ec.fieldContext_Checkout_paths(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Checkout", field.Name)
-}
-
-func (ec *executionContext) childFields_CheckoutPath(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "source":
-		return ec.fieldContext_CheckoutPath_source(ctx, field)
-	case "identity":
-		return ec.fieldContext_CheckoutPath_identity(ctx, field)
-	case "changedAt":
-		return ec.fieldContext_CheckoutPath_changedAt(ctx, field)
-	case "keepsData":
-		return ec.fieldContext_CheckoutPath_keepsData(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CheckoutPath", field.Name)
-}
-
-func (ec *executionContext) childFields_CloneInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_CloneInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_CloneInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CloneInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CloseProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "project":
-		return ec.fieldContext_CloseProjectPayload_project(ctx, field)
-	case "revision":
-		return ec.fieldContext_CloseProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CloseProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ClusterHealth(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "severity":
-		return ec.fieldContext_ClusterHealth_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_ClusterHealth_reason(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ClusterHealth_nodes(ctx, field)
-	case "instances":
-		return ec.fieldContext_ClusterHealth_instances(ctx, field)
-	case "conditions":
-		return ec.fieldContext_ClusterHealth_conditions(ctx, field)
-	case "nodeConditions":
-		return ec.fieldContext_ClusterHealth_nodeConditions(ctx, field)
-	case "brake":
-		return ec.fieldContext_ClusterHealth_brake(ctx, field)
-	case "revision":
-		return ec.fieldContext_ClusterHealth_revision(ctx, field)
-	case "why":
-		return ec.fieldContext_ClusterHealth_why(ctx, field)
-	case "problems":
-		return ec.fieldContext_ClusterHealth_problems(ctx, field)
-	case "problemCount":
-		return ec.fieldContext_ClusterHealth_problemCount(ctx, field)
-	case "apps":
-		return ec.fieldContext_ClusterHealth_apps(ctx, field)
-	case "lastBackup":
-		return ec.fieldContext_ClusterHealth_lastBackup(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ClusterHealth", field.Name)
-}
-
-func (ec *executionContext) childFields_ClusterRecovery(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "phase":
-		return ec.fieldContext_ClusterRecovery_phase(ctx, field)
-	case "pending":
-		return ec.fieldContext_ClusterRecovery_pending(ctx, field)
-	case "missing":
-		return ec.fieldContext_ClusterRecovery_missing(ctx, field)
-	case "cautions":
-		return ec.fieldContext_ClusterRecovery_cautions(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ClusterRecovery", field.Name)
-}
-
-func (ec *executionContext) childFields_ComposeFile(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "text":
-		return ec.fieldContext_ComposeFile_text(ctx, field)
-	case "variableNames":
-		return ec.fieldContext_ComposeFile_variableNames(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ComposeFile", field.Name)
-}
-
-func (ec *executionContext) childFields_ComposeFinding(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "file":
-		return ec.fieldContext_ComposeFinding_file(ctx, field)
-	case "line":
-		return ec.fieldContext_ComposeFinding_line(ctx, field)
-	case "key":
-		return ec.fieldContext_ComposeFinding_key(ctx, field)
-	case "refused":
-		return ec.fieldContext_ComposeFinding_refused(ctx, field)
-	case "message":
-		return ec.fieldContext_ComposeFinding_message(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ComposeFinding", field.Name)
-}
-
-func (ec *executionContext) childFields_ComposePlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_ComposePlan_name(ctx, field)
-	case "findings":
-		return ec.fieldContext_ComposePlan_findings(ctx, field)
-	case "services":
-		return ec.fieldContext_ComposePlan_services(ctx, field)
-	case "plan":
-		return ec.fieldContext_ComposePlan_plan(ctx, field)
-	case "risks":
-		return ec.fieldContext_ComposePlan_risks(ctx, field)
-	case "missingImages":
-		return ec.fieldContext_ComposePlan_missingImages(ctx, field)
-	case "staleImages":
-		return ec.fieldContext_ComposePlan_staleImages(ctx, field)
-	case "serverVariables":
-		return ec.fieldContext_ComposePlan_serverVariables(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ComposePlan", field.Name)
-}
-
-func (ec *executionContext) childFields_ComposeService(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_ComposeService_app(ctx, field)
-	case "image":
-		return ec.fieldContext_ComposeService_image(ctx, field)
-	case "ports":
-		return ec.fieldContext_ComposeService_ports(ctx, field)
-	case "hosts":
-		return ec.fieldContext_ComposeService_hosts(ctx, field)
-	case "dependsOn":
-		return ec.fieldContext_ComposeService_dependsOn(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ComposeService", field.Name)
-}
-
-func (ec *executionContext) childFields_Condition(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_Condition_name(ctx, field)
-	case "status":
-		return ec.fieldContext_Condition_status(ctx, field)
-	case "reason":
-		return ec.fieldContext_Condition_reason(ctx, field)
-	case "since":
-		return ec.fieldContext_Condition_since(ctx, field)
-	case "until":
-		return ec.fieldContext_Condition_until(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Condition", field.Name)
-}
-
-func (ec *executionContext) childFields_CopiedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_CopiedVolume_name(ctx, field)
-	case "from":
-		return ec.fieldContext_CopiedVolume_from(ctx, field)
-	case "backup":
-		return ec.fieldContext_CopiedVolume_backup(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_CopiedVolume_dataAt(ctx, field)
-	case "size":
-		return ec.fieldContext_CopiedVolume_size(ctx, field)
-	case "node":
-		return ec.fieldContext_CopiedVolume_node(ctx, field)
-	case "kept":
-		return ec.fieldContext_CopiedVolume_kept(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CopiedVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_CopyPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "copy":
-		return ec.fieldContext_CopyPlan_copy(ctx, field)
-	case "apps":
-		return ec.fieldContext_CopyPlan_apps(ctx, field)
-	case "dropped":
-		return ec.fieldContext_CopyPlan_dropped(ctx, field)
-	case "warnings":
-		return ec.fieldContext_CopyPlan_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CopyPlan", field.Name)
-}
-
-func (ec *executionContext) childFields_CopyProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_CopyProjectPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_CopyProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CopyProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CordonNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_CordonNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_CordonNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CordonNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CreateAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "accessKey":
-		return ec.fieldContext_CreateAccessKeyPayload_accessKey(ctx, field)
-	case "text":
-		return ec.fieldContext_CreateAccessKeyPayload_text(ctx, field)
-	case "revision":
-		return ec.fieldContext_CreateAccessKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CreateAccessKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CreateJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_CreateJobPayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_CreateJobPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CreateJobPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CreateJoinTokenPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "joinToken":
-		return ec.fieldContext_CreateJoinTokenPayload_joinToken(ctx, field)
-	case "text":
-		return ec.fieldContext_CreateJoinTokenPayload_text(ctx, field)
-	case "revision":
-		return ec.fieldContext_CreateJoinTokenPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CreateJoinTokenPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CreateSignInPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "path":
-		return ec.fieldContext_CreateSignInPayload_path(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_CreateSignInPayload_expiresAt(ctx, field)
-	case "consolePath":
-		return ec.fieldContext_CreateSignInPayload_consolePath(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CreateSignInPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_CreateVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_CreateVolumePayload_volume(ctx, field)
-	case "revision":
-		return ec.fieldContext_CreateVolumePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type CreateVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Dependency(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_Dependency_app(ctx, field)
-	case "condition":
-		return ec.fieldContext_Dependency_condition(ctx, field)
-	case "optional":
-		return ec.fieldContext_Dependency_optional(ctx, field)
-	case "restart":
-		return ec.fieldContext_Dependency_restart(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Dependency", field.Name)
-}
-
-func (ec *executionContext) childFields_DeployAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_DeployAppPayload_app(ctx, field)
-	case "release":
-		return ec.fieldContext_DeployAppPayload_release(ctx, field)
-	case "changes":
-		return ec.fieldContext_DeployAppPayload_changes(ctx, field)
-	case "revision":
-		return ec.fieldContext_DeployAppPayload_revision(ctx, field)
-	case "volumes":
-		return ec.fieldContext_DeployAppPayload_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_DeployAppPayload_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DeployAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_DeployServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_DeployServicePayload_service(ctx, field)
-	case "created":
-		return ec.fieldContext_DeployServicePayload_created(ctx, field)
-	case "differences":
-		return ec.fieldContext_DeployServicePayload_differences(ctx, field)
-	case "warnings":
-		return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_DeployServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DeployServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_DeregisterPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "registration":
-		return ec.fieldContext_DeregisterPayload_registration(ctx, field)
-	case "revision":
-		return ec.fieldContext_DeregisterPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DeregisterPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Difference(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_Difference_kind(ctx, field)
-	case "before":
-		return ec.fieldContext_Difference_before(ctx, field)
-	case "after":
-		return ec.fieldContext_Difference_after(ctx, field)
-	case "fields":
-		return ec.fieldContext_Difference_fields(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Difference", field.Name)
-}
-
-func (ec *executionContext) childFields_DifferenceConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_DifferenceConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_DifferenceConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_DifferenceConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_DifferenceConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DifferenceConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_DifferenceEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_DifferenceEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_DifferenceEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DifferenceEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_DirectoryPart(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "data":
-		return ec.fieldContext_DirectoryPart_data(ctx, field)
-	case "more":
-		return ec.fieldContext_DirectoryPart_more(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DirectoryPart", field.Name)
-}
-
-func (ec *executionContext) childFields_Drain(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "since":
-		return ec.fieldContext_Drain_since(ctx, field)
-	case "deadline":
-		return ec.fieldContext_Drain_deadline(ctx, field)
-	case "stopping":
-		return ec.fieldContext_Drain_stopping(ctx, field)
-	case "done":
-		return ec.fieldContext_Drain_done(ctx, field)
-	case "removes":
-		return ec.fieldContext_Drain_removes(ctx, field)
-	case "movesData":
-		return ec.fieldContext_Drain_movesData(ctx, field)
-	case "dataFailure":
-		return ec.fieldContext_Drain_dataFailure(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Drain", field.Name)
-}
-
-func (ec *executionContext) childFields_DrainNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_DrainNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_DrainNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type DrainNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_EditableSettings(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "version":
-		return ec.fieldContext_EditableSettings_version(ctx, field)
-	case "given":
-		return ec.fieldContext_EditableSettings_given(ctx, field)
-	case "effective":
-		return ec.fieldContext_EditableSettings_effective(ctx, field)
-	case "envNames":
-		return ec.fieldContext_EditableSettings_envNames(ctx, field)
-	case "hosts":
-		return ec.fieldContext_EditableSettings_hosts(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type EditableSettings", field.Name)
-}
-
-func (ec *executionContext) childFields_EnableEncryptionPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "encryption":
-		return ec.fieldContext_EnableEncryptionPayload_encryption(ctx, field)
-	case "copies":
-		return ec.fieldContext_EnableEncryptionPayload_copies(ctx, field)
-	case "revision":
-		return ec.fieldContext_EnableEncryptionPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type EnableEncryptionPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Encryption(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "status":
-		return ec.fieldContext_Encryption_status(ctx, field)
-	case "since":
-		return ec.fieldContext_Encryption_since(ctx, field)
-	case "keyId":
-		return ec.fieldContext_Encryption_keyId(ctx, field)
-	case "keyFile":
-		return ec.fieldContext_Encryption_keyFile(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Encryption", field.Name)
-}
-
-func (ec *executionContext) childFields_EndMaintenancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "services":
-		return ec.fieldContext_EndMaintenancePayload_services(ctx, field)
-	case "remaining":
-		return ec.fieldContext_EndMaintenancePayload_remaining(ctx, field)
-	case "revision":
-		return ec.fieldContext_EndMaintenancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type EndMaintenancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Evidence(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "reason":
-		return ec.fieldContext_Evidence_reason(ctx, field)
-	case "lastBeat":
-		return ec.fieldContext_Evidence_lastBeat(ctx, field)
-	case "silence":
-		return ec.fieldContext_Evidence_silence(ctx, field)
-	case "missedBeats":
-		return ec.fieldContext_Evidence_missedBeats(ctx, field)
-	case "clockSkew":
-		return ec.fieldContext_Evidence_clockSkew(ctx, field)
-	case "exitCode":
-		return ec.fieldContext_Evidence_exitCode(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Evidence", field.Name)
-}
-
-func (ec *executionContext) childFields_ExecRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "session":
-		return ec.fieldContext_ExecRequest_session(ctx, field)
-	case "machine":
-		return ec.fieldContext_ExecRequest_machine(ctx, field)
-	case "command":
-		return ec.fieldContext_ExecRequest_command(ctx, field)
-	case "env":
-		return ec.fieldContext_ExecRequest_env(ctx, field)
-	case "user":
-		return ec.fieldContext_ExecRequest_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_ExecRequest_dir(ctx, field)
-	case "terminal":
-		return ec.fieldContext_ExecRequest_terminal(ctx, field)
-	case "rows":
-		return ec.fieldContext_ExecRequest_rows(ctx, field)
-	case "columns":
-		return ec.fieldContext_ExecRequest_columns(ctx, field)
-	case "tools":
-		return ec.fieldContext_ExecRequest_tools(ctx, field)
-	case "process":
-		return ec.fieldContext_ExecRequest_process(ctx, field)
-	case "port":
-		return ec.fieldContext_ExecRequest_port(ctx, field)
-	case "fromNode":
-		return ec.fieldContext_ExecRequest_fromNode(ctx, field)
-	case "transfer":
-		return ec.fieldContext_ExecRequest_transfer(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ExecRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_FeedFinding(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "subject":
-		return ec.fieldContext_FeedFinding_subject(ctx, field)
-	case "damage":
-		return ec.fieldContext_FeedFinding_damage(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FeedFinding", field.Name)
-}
-
-func (ec *executionContext) childFields_FieldChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "field":
-		return ec.fieldContext_FieldChange_field(ctx, field)
-	case "from":
-		return ec.fieldContext_FieldChange_from(ctx, field)
-	case "to":
-		return ec.fieldContext_FieldChange_to(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FieldChange", field.Name)
-}
-
-func (ec *executionContext) childFields_FileMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "path":
-		return ec.fieldContext_FileMount_path(ctx, field)
-	case "id":
-		return ec.fieldContext_FileMount_id(ctx, field)
-	case "writable":
-		return ec.fieldContext_FileMount_writable(ctx, field)
-	case "uid":
-		return ec.fieldContext_FileMount_uid(ctx, field)
-	case "gid":
-		return ec.fieldContext_FileMount_gid(ctx, field)
-	case "mode":
-		return ec.fieldContext_FileMount_mode(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FileMount", field.Name)
-}
-
-func (ec *executionContext) childFields_FillCheck(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_FillCheck_volume(ctx, field)
-	case "files":
-		return ec.fieldContext_FillCheck_files(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FillCheck", field.Name)
-}
-
-func (ec *executionContext) childFields_FillFile(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "path":
-		return ec.fieldContext_FillFile_path(ctx, field)
-	case "content":
-		return ec.fieldContext_FillFile_content(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FillFile", field.Name)
-}
-
-func (ec *executionContext) childFields_FillState(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "manifest":
-		return ec.fieldContext_FillState_manifest(ctx, field)
-	case "answer":
-		return ec.fieldContext_FillState_answer(ctx, field)
-	case "obstacle":
-		return ec.fieldContext_FillState_obstacle(ctx, field)
-	case "outdated":
-		return ec.fieldContext_FillState_outdated(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FillState", field.Name)
-}
-
-func (ec *executionContext) childFields_FillStateRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_FillStateRequest_volume(ctx, field)
-	case "question":
-		return ec.fieldContext_FillStateRequest_question(ctx, field)
-	case "key":
-		return ec.fieldContext_FillStateRequest_key(ctx, field)
-	case "offset":
-		return ec.fieldContext_FillStateRequest_offset(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FillStateRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_FirstBoot(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "sshKeys":
-		return ec.fieldContext_FirstBoot_sshKeys(ctx, field)
-	case "userDataId":
-		return ec.fieldContext_FirstBoot_userDataId(ctx, field)
-	case "copiedVolumes":
-		return ec.fieldContext_FirstBoot_copiedVolumes(ctx, field)
-	case "newVolumes":
-		return ec.fieldContext_FirstBoot_newVolumes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FirstBoot", field.Name)
-}
-
-func (ec *executionContext) childFields_FollowProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "following":
-		return ec.fieldContext_FollowProjectPayload_following(ctx, field)
-	case "revision":
-		return ec.fieldContext_FollowProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FollowProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_FollowedTag(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "reference":
-		return ec.fieldContext_FollowedTag_reference(ctx, field)
-	case "apps":
-		return ec.fieldContext_FollowedTag_apps(ctx, field)
-	case "running":
-		return ec.fieldContext_FollowedTag_running(ctx, field)
-	case "latest":
-		return ec.fieldContext_FollowedTag_latest(ctx, field)
-	case "rejected":
-		return ec.fieldContext_FollowedTag_rejected(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type FollowedTag", field.Name)
-}
-
-func (ec *executionContext) childFields_ForgetNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_ForgetNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_ForgetNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ForgetNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Forwarding(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "mode":
-		return ec.fieldContext_Forwarding_mode(ctx, field)
-	case "routers":
-		return ec.fieldContext_Forwarding_routers(ctx, field)
-	case "notice":
-		return ec.fieldContext_Forwarding_notice(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Forwarding", field.Name)
-}
-
-func (ec *executionContext) childFields_GitCommit(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "hash":
-		return ec.fieldContext_GitCommit_hash(ctx, field)
-	case "subject":
-		return ec.fieldContext_GitCommit_subject(ctx, field)
-	case "clean":
-		return ec.fieldContext_GitCommit_clean(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type GitCommit", field.Name)
-}
-
-func (ec *executionContext) childFields_GrantAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "accessKey":
-		return ec.fieldContext_GrantAccessKeyPayload_accessKey(ctx, field)
-	case "revision":
-		return ec.fieldContext_GrantAccessKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type GrantAccessKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Hardware(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cpuCount":
-		return ec.fieldContext_Hardware_cpuCount(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Hardware_memoryMb(ctx, field)
-	case "diskMb":
-		return ec.fieldContext_Hardware_diskMb(ctx, field)
-	case "diskUsedMb":
-		return ec.fieldContext_Hardware_diskUsedMb(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Hardware", field.Name)
-}
-
-func (ec *executionContext) childFields_HealthChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_HealthChange_type(ctx, field)
-	case "kind":
-		return ec.fieldContext_HealthChange_kind(ctx, field)
-	case "name":
-		return ec.fieldContext_HealthChange_name(ctx, field)
-	case "severity":
-		return ec.fieldContext_HealthChange_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_HealthChange_reason(ctx, field)
-	case "status":
-		return ec.fieldContext_HealthChange_status(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_HealthChange_previousStatus(ctx, field)
-	case "objectId":
-		return ec.fieldContext_HealthChange_objectId(ctx, field)
-	case "cursor":
-		return ec.fieldContext_HealthChange_cursor(ctx, field)
-	case "left":
-		return ec.fieldContext_HealthChange_left(ctx, field)
-	case "derived":
-		return ec.fieldContext_HealthChange_derived(ctx, field)
-	case "node":
-		return ec.fieldContext_HealthChange_node(ctx, field)
-	case "instance":
-		return ec.fieldContext_HealthChange_instance(ctx, field)
-	case "service":
-		return ec.fieldContext_HealthChange_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_HealthChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_HealthChange_at(ctx, field)
-	case "actor":
-		return ec.fieldContext_HealthChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_HealthChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_HealthChange_actorAddr(ctx, field)
-	case "condition":
-		return ec.fieldContext_HealthChange_condition(ctx, field)
-	case "problem":
-		return ec.fieldContext_HealthChange_problem(ctx, field)
-	case "app":
-		return ec.fieldContext_HealthChange_app(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HealthChange", field.Name)
-}
-
-func (ec *executionContext) childFields_HeartbeatPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "nextBeatIn":
-		return ec.fieldContext_HeartbeatPayload_nextBeatIn(ctx, field)
-	case "epoch":
-		return ec.fieldContext_HeartbeatPayload_epoch(ctx, field)
-	case "desiredRevision":
-		return ec.fieldContext_HeartbeatPayload_desiredRevision(ctx, field)
-	case "reportSequence":
-		return ec.fieldContext_HeartbeatPayload_reportSequence(ctx, field)
-	case "peers":
-		return ec.fieldContext_HeartbeatPayload_peers(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HeartbeatPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Hook(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "command":
-		return ec.fieldContext_Hook_command(ctx, field)
-	case "user":
-		return ec.fieldContext_Hook_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_Hook_dir(ctx, field)
-	case "envPrefix":
-		return ec.fieldContext_Hook_envPrefix(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Hook", field.Name)
-}
-
-func (ec *executionContext) childFields_Host(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Host_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Host_name(ctx, field)
-	case "path":
-		return ec.fieldContext_Host_path(ctx, field)
-	case "appId":
-		return ec.fieldContext_Host_appId(ctx, field)
-	case "appName":
-		return ec.fieldContext_Host_appName(ctx, field)
-	case "port":
-		return ec.fieldContext_Host_port(ctx, field)
-	case "protocol":
-		return ec.fieldContext_Host_protocol(ctx, field)
-	case "stripPath":
-		return ec.fieldContext_Host_stripPath(ctx, field)
-	case "redirectTo":
-		return ec.fieldContext_Host_redirectTo(ctx, field)
-	case "allowHttp":
-		return ec.fieldContext_Host_allowHttp(ctx, field)
-	case "users":
-		return ec.fieldContext_Host_users(ctx, field)
-	case "allowFrom":
-		return ec.fieldContext_Host_allowFrom(ctx, field)
-	case "headers":
-		return ec.fieldContext_Host_headers(ctx, field)
-	case "redirects":
-		return ec.fieldContext_Host_redirects(ctx, field)
-	case "rateLimit":
-		return ec.fieldContext_Host_rateLimit(ctx, field)
-	case "rateBurst":
-		return ec.fieldContext_Host_rateBurst(ctx, field)
-	case "forwardAuth":
-		return ec.fieldContext_Host_forwardAuth(ctx, field)
-	case "authHeaders":
-		return ec.fieldContext_Host_authHeaders(ctx, field)
-	case "withheld":
-		return ec.fieldContext_Host_withheld(ctx, field)
-	case "waived":
-		return ec.fieldContext_Host_waived(ctx, field)
-	case "pinned":
-		return ec.fieldContext_Host_pinned(ctx, field)
-	case "url":
-		return ec.fieldContext_Host_url(ctx, field)
-	case "status":
-		return ec.fieldContext_Host_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Host_statusReason(ctx, field)
-	case "certificate":
-		return ec.fieldContext_Host_certificate(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Host_inProject(ctx, field)
-	case "ofApp":
-		return ec.fieldContext_Host_ofApp(ctx, field)
-	case "instanceId":
-		return ec.fieldContext_Host_instanceId(ctx, field)
-	case "ofInstance":
-		return ec.fieldContext_Host_ofInstance(ctx, field)
-	case "changes":
-		return ec.fieldContext_Host_changes(ctx, field)
-	case "public":
-		return ec.fieldContext_Host_public(ctx, field)
-	case "sticky":
-		return ec.fieldContext_Host_sticky(ctx, field)
-	case "noCompression":
-		return ec.fieldContext_Host_noCompression(ctx, field)
-	case "requestGrace":
-		return ec.fieldContext_Host_requestGrace(ctx, field)
-	case "state":
-		return ec.fieldContext_Host_state(ctx, field)
-	case "stateReason":
-		return ec.fieldContext_Host_stateReason(ctx, field)
-	case "frontPageNote":
-		return ec.fieldContext_Host_frontPageNote(ctx, field)
-	case "severity":
-		return ec.fieldContext_Host_severity(ctx, field)
-	case "settingsVersion":
-		return ec.fieldContext_Host_settingsVersion(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Host", field.Name)
-}
-
-func (ec *executionContext) childFields_HostCertificate(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_HostCertificate_name(ctx, field)
-	case "names":
-		return ec.fieldContext_HostCertificate_names(ctx, field)
-	case "source":
-		return ec.fieldContext_HostCertificate_source(ctx, field)
-	case "issuer":
-		return ec.fieldContext_HostCertificate_issuer(ctx, field)
-	case "serial":
-		return ec.fieldContext_HostCertificate_serial(ctx, field)
-	case "notAfter":
-		return ec.fieldContext_HostCertificate_notAfter(ctx, field)
-	case "renewAt":
-		return ec.fieldContext_HostCertificate_renewAt(ctx, field)
-	case "problem":
-		return ec.fieldContext_HostCertificate_problem(ctx, field)
-	case "retryAt":
-		return ec.fieldContext_HostCertificate_retryAt(ctx, field)
-	case "state":
-		return ec.fieldContext_HostCertificate_state(ctx, field)
-	case "severity":
-		return ec.fieldContext_HostCertificate_severity(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostCertificate", field.Name)
-}
-
-func (ec *executionContext) childFields_HostCertificateConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_HostCertificateConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_HostCertificateConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_HostCertificateConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_HostCertificateConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostCertificateConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_HostCertificateEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_HostCertificateEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_HostCertificateEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostCertificateEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_HostChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_HostChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_HostChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_HostChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_HostChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_HostChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_HostChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_HostChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_HostChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_HostChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_HostChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_HostChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_HostChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_HostChange_left(ctx, field)
-	case "host":
-		return ec.fieldContext_HostChange_host(ctx, field)
-	case "certificate":
-		return ec.fieldContext_HostChange_certificate(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostChange", field.Name)
-}
-
-func (ec *executionContext) childFields_HostConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_HostConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_HostConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_HostConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_HostConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_HostEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_HostEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_HostEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type HostEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_Image(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Image_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Image_name(ctx, field)
-	case "digest":
-		return ec.fieldContext_Image_digest(ctx, field)
-	case "size":
-		return ec.fieldContext_Image_size(ctx, field)
-	case "sharedSize":
-		return ec.fieldContext_Image_sharedSize(ctx, field)
-	case "complete":
-		return ec.fieldContext_Image_complete(ctx, field)
-	case "oci":
-		return ec.fieldContext_Image_oci(ctx, field)
-	case "unpackedSize":
-		return ec.fieldContext_Image_unpackedSize(ctx, field)
-	case "entries":
-		return ec.fieldContext_Image_entries(ctx, field)
-	case "boot":
-		return ec.fieldContext_Image_boot(ctx, field)
-	case "source":
-		return ec.fieldContext_Image_source(ctx, field)
-	case "importedAt":
-		return ec.fieldContext_Image_importedAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_Image_revision(ctx, field)
-	case "usedByApps":
-		return ec.fieldContext_Image_usedByApps(ctx, field)
-	case "usedByJobs":
-		return ec.fieldContext_Image_usedByJobs(ctx, field)
-	case "changes":
-		return ec.fieldContext_Image_changes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Image", field.Name)
-}
-
-func (ec *executionContext) childFields_ImageConfig(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "entrypoint":
-		return ec.fieldContext_ImageConfig_entrypoint(ctx, field)
-	case "command":
-		return ec.fieldContext_ImageConfig_command(ctx, field)
-	case "envNames":
-		return ec.fieldContext_ImageConfig_envNames(ctx, field)
-	case "user":
-		return ec.fieldContext_ImageConfig_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_ImageConfig_dir(ctx, field)
-	case "stopSignal":
-		return ec.fieldContext_ImageConfig_stopSignal(ctx, field)
-	case "ports":
-		return ec.fieldContext_ImageConfig_ports(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ImageConfig_volumes(ctx, field)
-	case "labels":
-		return ec.fieldContext_ImageConfig_labels(ctx, field)
-	case "check":
-		return ec.fieldContext_ImageConfig_check(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImageConfig", field.Name)
-}
-
-func (ec *executionContext) childFields_ImageConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_ImageConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ImageConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_ImageConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_ImageConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImageConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_ImageEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_ImageEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_ImageEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImageEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_ImageLayer(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "digest":
-		return ec.fieldContext_ImageLayer_digest(ctx, field)
-	case "size":
-		return ec.fieldContext_ImageLayer_size(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImageLayer", field.Name)
-}
-
-func (ec *executionContext) childFields_ImagePort(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "port":
-		return ec.fieldContext_ImagePort_port(ctx, field)
-	case "protocol":
-		return ec.fieldContext_ImagePort_protocol(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImagePort", field.Name)
-}
-
-func (ec *executionContext) childFields_ImagePull(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_ImagePull_id(ctx, field)
-	case "reference":
-		return ec.fieldContext_ImagePull_reference(ctx, field)
-	case "bytes":
-		return ec.fieldContext_ImagePull_bytes(ctx, field)
-	case "total":
-		return ec.fieldContext_ImagePull_total(ctx, field)
-	case "problem":
-		return ec.fieldContext_ImagePull_problem(ctx, field)
-	case "image":
-		return ec.fieldContext_ImagePull_image(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImagePull", field.Name)
-}
-
-func (ec *executionContext) childFields_ImageTag(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "digest":
-		return ec.fieldContext_ImageTag_digest(ctx, field)
-	case "problem":
-		return ec.fieldContext_ImageTag_problem(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImageTag", field.Name)
-}
-
-func (ec *executionContext) childFields_ImportVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_ImportVolumePayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_ImportVolumePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ImportVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Ingress(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "nodes":
-		return ec.fieldContext_Ingress_nodes(ctx, field)
-	case "internalRoot":
-		return ec.fieldContext_Ingress_internalRoot(ctx, field)
-	case "acmeDirectory":
-		return ec.fieldContext_Ingress_acmeDirectory(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Ingress", field.Name)
-}
-
-func (ec *executionContext) childFields_IngressNode(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_IngressNode_node(ctx, field)
-	case "addr":
-		return ec.fieldContext_IngressNode_addr(ctx, field)
-	case "httpPort":
-		return ec.fieldContext_IngressNode_httpPort(ctx, field)
-	case "httpsPort":
-		return ec.fieldContext_IngressNode_httpsPort(ctx, field)
-	case "serving":
-		return ec.fieldContext_IngressNode_serving(ctx, field)
-	case "reason":
-		return ec.fieldContext_IngressNode_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type IngressNode", field.Name)
-}
-
-func (ec *executionContext) childFields_InputFile(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_InputFile_name(ctx, field)
-	case "kind":
-		return ec.fieldContext_InputFile_kind(ctx, field)
-	case "tracked":
-		return ec.fieldContext_InputFile_tracked(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InputFile", field.Name)
-}
-
-func (ec *executionContext) childFields_Instance(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Instance_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Instance_name(ctx, field)
-	case "status":
-		return ec.fieldContext_Instance_status(ctx, field)
-	case "severity":
-		return ec.fieldContext_Instance_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_Instance_reason(ctx, field)
-	case "why":
-		return ec.fieldContext_Instance_why(ctx, field)
-	case "addr":
-		return ec.fieldContext_Instance_addr(ctx, field)
-	case "node":
-		return ec.fieldContext_Instance_node(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_Instance_nodeId(ctx, field)
-	case "labels":
-		return ec.fieldContext_Instance_labels(ctx, field)
-	case "services":
-		return ec.fieldContext_Instance_services(ctx, field)
-	case "type":
-		return ec.fieldContext_Instance_type(ctx, field)
-	case "cpuLimit":
-		return ec.fieldContext_Instance_cpuLimit(ctx, field)
-	case "memLimitMb":
-		return ec.fieldContext_Instance_memLimitMb(ctx, field)
-	case "diskLimitMb":
-		return ec.fieldContext_Instance_diskLimitMb(ctx, field)
-	case "nextSize":
-		return ec.fieldContext_Instance_nextSize(ctx, field)
-	case "usage":
-		return ec.fieldContext_Instance_usage(ctx, field)
-	case "baseImage":
-		return ec.fieldContext_Instance_baseImage(ctx, field)
-	case "imageDigest":
-		return ec.fieldContext_Instance_imageDigest(ctx, field)
-	case "command":
-		return ec.fieldContext_Instance_command(ctx, field)
-	case "entrypoint":
-		return ec.fieldContext_Instance_entrypoint(ctx, field)
-	case "envNames":
-		return ec.fieldContext_Instance_envNames(ctx, field)
-	case "nodeSelector":
-		return ec.fieldContext_Instance_nodeSelector(ctx, field)
-	case "restart":
-		return ec.fieldContext_Instance_restart(ctx, field)
-	case "stopGrace":
-		return ec.fieldContext_Instance_stopGrace(ctx, field)
-	case "protected":
-		return ec.fieldContext_Instance_protected(ctx, field)
-	case "ephemeral":
-		return ec.fieldContext_Instance_ephemeral(ctx, field)
-	case "maxLifetime":
-		return ec.fieldContext_Instance_maxLifetime(ctx, field)
-	case "settingsVersion":
-		return ec.fieldContext_Instance_settingsVersion(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Instance_volumes(ctx, field)
-	case "rootVolume":
-		return ec.fieldContext_Instance_rootVolume(ctx, field)
-	case "ownedVolumeNames":
-		return ec.fieldContext_Instance_ownedVolumeNames(ctx, field)
-	case "userNamespace":
-		return ec.fieldContext_Instance_userNamespace(ctx, field)
-	case "capabilities":
-		return ec.fieldContext_Instance_capabilities(ctx, field)
-	case "nesting":
-		return ec.fieldContext_Instance_nesting(ctx, field)
-	case "sshKeys":
-		return ec.fieldContext_Instance_sshKeys(ctx, field)
-	case "hasUserData":
-		return ec.fieldContext_Instance_hasUserData(ctx, field)
-	case "userDataStatus":
-		return ec.fieldContext_Instance_userDataStatus(ctx, field)
-	case "userDataFailedUnit":
-		return ec.fieldContext_Instance_userDataFailedUnit(ctx, field)
-	case "desired":
-		return ec.fieldContext_Instance_desired(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Instance_statusReason(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_Instance_reasonCode(ctx, field)
-	case "warnings":
-		return ec.fieldContext_Instance_warnings(ctx, field)
-	case "pendingBecause":
-		return ec.fieldContext_Instance_pendingBecause(ctx, field)
-	case "queueDeadline":
-		return ec.fieldContext_Instance_queueDeadline(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_Instance_expiresAt(ctx, field)
-	case "drainUntil":
-		return ec.fieldContext_Instance_drainUntil(ctx, field)
-	case "restarts":
-		return ec.fieldContext_Instance_restarts(ctx, field)
-	case "restartAt":
-		return ec.fieldContext_Instance_restartAt(ctx, field)
-	case "generation":
-		return ec.fieldContext_Instance_generation(ctx, field)
-	case "machine":
-		return ec.fieldContext_Instance_machine(ctx, field)
-	case "rescue":
-		return ec.fieldContext_Instance_rescue(ctx, field)
-	case "pid":
-		return ec.fieldContext_Instance_pid(ctx, field)
-	case "exitCode":
-		return ec.fieldContext_Instance_exitCode(ctx, field)
-	case "output":
-		return ec.fieldContext_Instance_output(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_Instance_createdAt(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_Instance_startedAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_Instance_endedAt(ctx, field)
-	case "terminatedAt":
-		return ec.fieldContext_Instance_terminatedAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_Instance_revision(ctx, field)
-	case "changes":
-		return ec.fieldContext_Instance_changes(ctx, field)
-	case "reservation":
-		return ec.fieldContext_Instance_reservation(ctx, field)
-	case "resumes":
-		return ec.fieldContext_Instance_resumes(ctx, field)
-	case "hosts":
-		return ec.fieldContext_Instance_hosts(ctx, field)
-	case "usedImage":
-		return ec.fieldContext_Instance_usedImage(ctx, field)
-	case "move":
-		return ec.fieldContext_Instance_move(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Instance_inProject(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Instance", field.Name)
-}
-
-func (ec *executionContext) childFields_InstanceChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_InstanceChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_InstanceChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_InstanceChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_InstanceChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_InstanceChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_InstanceChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_InstanceChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_InstanceChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_InstanceChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_InstanceChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_InstanceChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_InstanceChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_InstanceChange_left(ctx, field)
-	case "instance":
-		return ec.fieldContext_InstanceChange_instance(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstanceChange", field.Name)
-}
-
-func (ec *executionContext) childFields_InstanceConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_InstanceConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_InstanceConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_InstanceConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_InstanceConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstanceConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_InstanceEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_InstanceEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_InstanceEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstanceEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_InstancePlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instances":
-		return ec.fieldContext_InstancePlan_instances(ctx, field)
-	case "warnings":
-		return ec.fieldContext_InstancePlan_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstancePlan", field.Name)
-}
-
-func (ec *executionContext) childFields_InstanceRoot(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_InstanceRoot_volume(ctx, field)
-	case "fill":
-		return ec.fieldContext_InstanceRoot_fill(ctx, field)
-	case "new":
-		return ec.fieldContext_InstanceRoot_new(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstanceRoot", field.Name)
-}
-
-func (ec *executionContext) childFields_InstanceTypeInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_InstanceTypeInfo_type(ctx, field)
-	case "cpuLimit":
-		return ec.fieldContext_InstanceTypeInfo_cpuLimit(ctx, field)
-	case "memLimitMb":
-		return ec.fieldContext_InstanceTypeInfo_memLimitMb(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type InstanceTypeInfo", field.Name)
-}
-
-func (ec *executionContext) childFields_IsolateProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "project":
-		return ec.fieldContext_IsolateProjectPayload_project(ctx, field)
-	case "revision":
-		return ec.fieldContext_IsolateProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type IsolateProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Job(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Job_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Job_name(ctx, field)
-	case "project":
-		return ec.fieldContext_Job_project(ctx, field)
-	case "app":
-		return ec.fieldContext_Job_app(ctx, field)
-	case "image":
-		return ec.fieldContext_Job_image(ctx, field)
-	case "command":
-		return ec.fieldContext_Job_command(ctx, field)
-	case "user":
-		return ec.fieldContext_Job_user(ctx, field)
-	case "schedule":
-		return ec.fieldContext_Job_schedule(ctx, field)
-	case "timeZone":
-		return ec.fieldContext_Job_timeZone(ctx, field)
-	case "timeLimit":
-		return ec.fieldContext_Job_timeLimit(ctx, field)
-	case "startWithin":
-		return ec.fieldContext_Job_startWithin(ctx, field)
-	case "retries":
-		return ec.fieldContext_Job_retries(ctx, field)
-	case "overlap":
-		return ec.fieldContext_Job_overlap(ctx, field)
-	case "cpuLimit":
-		return ec.fieldContext_Job_cpuLimit(ctx, field)
-	case "memLimitMb":
-		return ec.fieldContext_Job_memLimitMb(ctx, field)
-	case "userNamespace":
-		return ec.fieldContext_Job_userNamespace(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Job_volumes(ctx, field)
-	case "secrets":
-		return ec.fieldContext_Job_secrets(ctx, field)
-	case "secretEnv":
-		return ec.fieldContext_Job_secretEnv(ctx, field)
-	case "envNames":
-		return ec.fieldContext_Job_envNames(ctx, field)
-	case "applied":
-		return ec.fieldContext_Job_applied(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_Job_createdAt(ctx, field)
-	case "nextAt":
-		return ec.fieldContext_Job_nextAt(ctx, field)
-	case "nextTimes":
-		return ec.fieldContext_Job_nextTimes(ctx, field)
-	case "runCount":
-		return ec.fieldContext_Job_runCount(ctx, field)
-	case "lastRun":
-		return ec.fieldContext_Job_lastRun(ctx, field)
-	case "runs":
-		return ec.fieldContext_Job_runs(ctx, field)
-	case "warnings":
-		return ec.fieldContext_Job_warnings(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Job_inProject(ctx, field)
-	case "ofApp":
-		return ec.fieldContext_Job_ofApp(ctx, field)
-	case "usedImage":
-		return ec.fieldContext_Job_usedImage(ctx, field)
-	case "usedSecrets":
-		return ec.fieldContext_Job_usedSecrets(ctx, field)
-	case "usedVolumes":
-		return ec.fieldContext_Job_usedVolumes(ctx, field)
-	case "changes":
-		return ec.fieldContext_Job_changes(ctx, field)
-	case "settingsVersion":
-		return ec.fieldContext_Job_settingsVersion(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Job", field.Name)
-}
-
-func (ec *executionContext) childFields_JobChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_JobChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_JobChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_JobChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_JobChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_JobChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_JobChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_JobChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_JobChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_JobChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_JobChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_JobChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_JobChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_JobChange_left(ctx, field)
-	case "job":
-		return ec.fieldContext_JobChange_job(ctx, field)
-	case "run":
-		return ec.fieldContext_JobChange_run(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JobChange", field.Name)
-}
-
-func (ec *executionContext) childFields_JobConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_JobConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_JobConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_JobConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_JobConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JobConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_JobEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_JobEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_JobEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JobEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_JobRun(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_JobRun_id(ctx, field)
-	case "job":
-		return ec.fieldContext_JobRun_job(ctx, field)
-	case "number":
-		return ec.fieldContext_JobRun_number(ctx, field)
-	case "status":
-		return ec.fieldContext_JobRun_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_JobRun_statusReason(ctx, field)
-	case "actor":
-		return ec.fieldContext_JobRun_actor(ctx, field)
-	case "dueAt":
-		return ec.fieldContext_JobRun_dueAt(ctx, field)
-	case "times":
-		return ec.fieldContext_JobRun_times(ctx, field)
-	case "attempts":
-		return ec.fieldContext_JobRun_attempts(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_JobRun_startedAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_JobRun_endedAt(ctx, field)
-	case "retryAt":
-		return ec.fieldContext_JobRun_retryAt(ctx, field)
-	case "serviceId":
-		return ec.fieldContext_JobRun_serviceId(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_JobRun_nodeId(ctx, field)
-	case "exitCode":
-		return ec.fieldContext_JobRun_exitCode(ctx, field)
-	case "ofJob":
-		return ec.fieldContext_JobRun_ofJob(ctx, field)
-	case "service":
-		return ec.fieldContext_JobRun_service(ctx, field)
-	case "node":
-		return ec.fieldContext_JobRun_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JobRun", field.Name)
-}
-
-func (ec *executionContext) childFields_JobVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_JobVolume_name(ctx, field)
-	case "backup":
-		return ec.fieldContext_JobVolume_backup(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_JobVolume_dataAt(ctx, field)
-	case "as":
-		return ec.fieldContext_JobVolume_as(ctx, field)
-	case "keptAs":
-		return ec.fieldContext_JobVolume_keptAs(ctx, field)
-	case "temporary":
-		return ec.fieldContext_JobVolume_temporary(ctx, field)
-	case "volumeId":
-		return ec.fieldContext_JobVolume_volumeId(ctx, field)
-	case "caution":
-		return ec.fieldContext_JobVolume_caution(ctx, field)
-	case "projectVersion":
-		return ec.fieldContext_JobVolume_projectVersion(ctx, field)
-	case "examine":
-		return ec.fieldContext_JobVolume_examine(ctx, field)
-	case "keep":
-		return ec.fieldContext_JobVolume_keep(ctx, field)
-	case "keepDays":
-		return ec.fieldContext_JobVolume_keepDays(ctx, field)
-	case "provenance":
-		return ec.fieldContext_JobVolume_provenance(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JobVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_JoinNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "nodeUid":
-		return ec.fieldContext_JoinNodePayload_nodeUid(ctx, field)
-	case "key":
-		return ec.fieldContext_JoinNodePayload_key(ctx, field)
-	case "certificate":
-		return ec.fieldContext_JoinNodePayload_certificate(ctx, field)
-	case "ca":
-		return ec.fieldContext_JoinNodePayload_ca(ctx, field)
-	case "revision":
-		return ec.fieldContext_JoinNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JoinNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_JoinToken(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_JoinToken_id(ctx, field)
-	case "role":
-		return ec.fieldContext_JoinToken_role(ctx, field)
-	case "labels":
-		return ec.fieldContext_JoinToken_labels(ctx, field)
-	case "server":
-		return ec.fieldContext_JoinToken_server(ctx, field)
-	case "uses":
-		return ec.fieldContext_JoinToken_uses(ctx, field)
-	case "used":
-		return ec.fieldContext_JoinToken_used(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_JoinToken_createdAt(ctx, field)
-	case "createdBy":
-		return ec.fieldContext_JoinToken_createdBy(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_JoinToken_expiresAt(ctx, field)
-	case "grants":
-		return ec.fieldContext_JoinToken_grants(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type JoinToken", field.Name)
-}
-
-func (ec *executionContext) childFields_KeptVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_KeptVolume_name(ctx, field)
-	case "node":
-		return ec.fieldContext_KeptVolume_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type KeptVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_KeyScope(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "nodes":
-		return ec.fieldContext_KeyScope_nodes(ctx, field)
-	case "clusters":
-		return ec.fieldContext_KeyScope_clusters(ctx, field)
-	case "services":
-		return ec.fieldContext_KeyScope_services(ctx, field)
-	case "project":
-		return ec.fieldContext_KeyScope_project(ctx, field)
-	case "grants":
-		return ec.fieldContext_KeyScope_grants(ctx, field)
-	case "warnings":
-		return ec.fieldContext_KeyScope_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type KeyScope", field.Name)
-}
-
-func (ec *executionContext) childFields_LabelInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_LabelInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_LabelInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LabelInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_LabelNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_LabelNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_LabelNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LabelNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_LaunchInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_LaunchInstancePayload_instance(ctx, field)
-	case "created":
-		return ec.fieldContext_LaunchInstancePayload_created(ctx, field)
-	case "differences":
-		return ec.fieldContext_LaunchInstancePayload_differences(ctx, field)
-	case "warnings":
-		return ec.fieldContext_LaunchInstancePayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_LaunchInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LaunchInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_LaunchOneOffPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_LaunchOneOffPayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_LaunchOneOffPayload_revision(ctx, field)
-	case "backupJobs":
-		return ec.fieldContext_LaunchOneOffPayload_backupJobs(ctx, field)
-	case "warnings":
-		return ec.fieldContext_LaunchOneOffPayload_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LaunchOneOffPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_LeftVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_LeftVolume_name(ctx, field)
-	case "deleted":
-		return ec.fieldContext_LeftVolume_deleted(ctx, field)
-	case "reason":
-		return ec.fieldContext_LeftVolume_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LeftVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_LeftoverBackups(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_LeftoverBackups_id(ctx, field)
-	case "volume":
-		return ec.fieldContext_LeftoverBackups_volume(ctx, field)
-	case "line":
-		return ec.fieldContext_LeftoverBackups_line(ctx, field)
-	case "former":
-		return ec.fieldContext_LeftoverBackups_former(ctx, field)
-	case "size":
-		return ec.fieldContext_LeftoverBackups_size(ctx, field)
-	case "keptBecause":
-		return ec.fieldContext_LeftoverBackups_keptBecause(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LeftoverBackups", field.Name)
-}
-
-func (ec *executionContext) childFields_Link(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_Link_kind(ctx, field)
-	case "status":
-		return ec.fieldContext_Link_status(ctx, field)
-	case "text":
-		return ec.fieldContext_Link_text(ctx, field)
-	case "advice":
-		return ec.fieldContext_Link_advice(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Link", field.Name)
-}
-
-func (ec *executionContext) childFields_LogFilter(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "since":
-		return ec.fieldContext_LogFilter_since(ctx, field)
-	case "until":
-		return ec.fieldContext_LogFilter_until(ctx, field)
-	case "release":
-		return ec.fieldContext_LogFilter_release(ctx, field)
-	case "service":
-		return ec.fieldContext_LogFilter_service(ctx, field)
-	case "stream":
-		return ec.fieldContext_LogFilter_stream(ctx, field)
-	case "grep":
-		return ec.fieldContext_LogFilter_grep(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LogFilter", field.Name)
-}
-
-func (ec *executionContext) childFields_LogLine(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "time":
-		return ec.fieldContext_LogLine_time(ctx, field)
-	case "node":
-		return ec.fieldContext_LogLine_node(ctx, field)
-	case "replica":
-		return ec.fieldContext_LogLine_replica(ctx, field)
-	case "service":
-		return ec.fieldContext_LogLine_service(ctx, field)
-	case "release":
-		return ec.fieldContext_LogLine_release(ctx, field)
-	case "stream":
-		return ec.fieldContext_LogLine_stream(ctx, field)
-	case "text":
-		return ec.fieldContext_LogLine_text(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LogLine", field.Name)
-}
-
-func (ec *executionContext) childFields_LogPiece(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "text":
-		return ec.fieldContext_LogPiece_text(ctx, field)
-	case "place":
-		return ec.fieldContext_LogPiece_place(ctx, field)
-	case "generation":
-		return ec.fieldContext_LogPiece_generation(ctx, field)
-	case "offset":
-		return ec.fieldContext_LogPiece_offset(ctx, field)
-	case "skipped":
-		return ec.fieldContext_LogPiece_skipped(ctx, field)
-	case "incomplete":
-		return ec.fieldContext_LogPiece_incomplete(ctx, field)
-	case "end":
-		return ec.fieldContext_LogPiece_end(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LogPiece", field.Name)
-}
-
-func (ec *executionContext) childFields_LogRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "machine":
-		return ec.fieldContext_LogRequest_machine(ctx, field)
-	case "process":
-		return ec.fieldContext_LogRequest_process(ctx, field)
-	case "offset":
-		return ec.fieldContext_LogRequest_offset(ctx, field)
-	case "tail":
-		return ec.fieldContext_LogRequest_tail(ctx, field)
-	case "limit":
-		return ec.fieldContext_LogRequest_limit(ctx, field)
-	case "wait":
-		return ec.fieldContext_LogRequest_wait(ctx, field)
-	case "acrossStarts":
-		return ec.fieldContext_LogRequest_acrossStarts(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LogRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_LoginRegistryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "login":
-		return ec.fieldContext_LoginRegistryPayload_login(ctx, field)
-	case "revision":
-		return ec.fieldContext_LoginRegistryPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LoginRegistryPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_LogoutRegistryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "login":
-		return ec.fieldContext_LogoutRegistryPayload_login(ctx, field)
-	case "revision":
-		return ec.fieldContext_LogoutRegistryPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type LogoutRegistryPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Maintenance(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Maintenance_id(ctx, field)
-	case "target":
-		return ec.fieldContext_Maintenance_target(ctx, field)
-	case "services":
-		return ec.fieldContext_Maintenance_services(ctx, field)
-	case "reason":
-		return ec.fieldContext_Maintenance_reason(ctx, field)
-	case "since":
-		return ec.fieldContext_Maintenance_since(ctx, field)
-	case "until":
-		return ec.fieldContext_Maintenance_until(ctx, field)
-	case "ofNode":
-		return ec.fieldContext_Maintenance_ofNode(ctx, field)
-	case "byRegistrar":
-		return ec.fieldContext_Maintenance_byRegistrar(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Maintenance", field.Name)
-}
-
-func (ec *executionContext) childFields_MaintenanceConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_MaintenanceConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_MaintenanceConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_MaintenanceConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_MaintenanceConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MaintenanceConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_MaintenanceEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_MaintenanceEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_MaintenanceEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MaintenanceEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_MaintenanceTarget(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "serviceId":
-		return ec.fieldContext_MaintenanceTarget_serviceId(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_MaintenanceTarget_nodeId(ctx, field)
-	case "selector":
-		return ec.fieldContext_MaintenanceTarget_selector(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MaintenanceTarget", field.Name)
-}
-
-func (ec *executionContext) childFields_Member(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "dependsOn":
-		return ec.fieldContext_Member_dependsOn(ctx, field)
-	case "oneShot":
-		return ec.fieldContext_Member_oneShot(ctx, field)
-	case "waits":
-		return ec.fieldContext_Member_waits(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Member", field.Name)
-}
-
-func (ec *executionContext) childFields_Move(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_Move_instance(ctx, field)
-	case "name":
-		return ec.fieldContext_Move_name(ctx, field)
-	case "app":
-		return ec.fieldContext_Move_app(ctx, field)
-	case "action":
-		return ec.fieldContext_Move_action(ctx, field)
-	case "node":
-		return ec.fieldContext_Move_node(ctx, field)
-	case "reason":
-		return ec.fieldContext_Move_reason(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_Move_reasonCode(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Move", field.Name)
-}
-
-func (ec *executionContext) childFields_MoveInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "move":
-		return ec.fieldContext_MoveInstancePayload_move(ctx, field)
-	case "revision":
-		return ec.fieldContext_MoveInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MoveInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_MoveProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "move":
-		return ec.fieldContext_MoveProjectPayload_move(ctx, field)
-	case "revision":
-		return ec.fieldContext_MoveProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MoveProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_MovedReplica(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "appId":
-		return ec.fieldContext_MovedReplica_appId(ctx, field)
-	case "number":
-		return ec.fieldContext_MovedReplica_number(ctx, field)
-	case "name":
-		return ec.fieldContext_MovedReplica_name(ctx, field)
-	case "from":
-		return ec.fieldContext_MovedReplica_from(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MovedReplica", field.Name)
-}
-
-func (ec *executionContext) childFields_MovedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_MovedVolume_name(ctx, field)
-	case "from":
-		return ec.fieldContext_MovedVolume_from(ctx, field)
-	case "size":
-		return ec.fieldContext_MovedVolume_size(ctx, field)
-	case "keptAs":
-		return ec.fieldContext_MovedVolume_keptAs(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type MovedVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_NameMeaning(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "containerId":
-		return ec.fieldContext_NameMeaning_containerId(ctx, field)
-	case "similarApps":
-		return ec.fieldContext_NameMeaning_similarApps(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NameMeaning", field.Name)
-}
-
-func (ec *executionContext) childFields_NamedSecret(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_NamedSecret_name(ctx, field)
-	case "path":
-		return ec.fieldContext_NamedSecret_path(ctx, field)
-	case "id":
-		return ec.fieldContext_NamedSecret_id(ctx, field)
-	case "uid":
-		return ec.fieldContext_NamedSecret_uid(ctx, field)
-	case "gid":
-		return ec.fieldContext_NamedSecret_gid(ctx, field)
-	case "mode":
-		return ec.fieldContext_NamedSecret_mode(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NamedSecret", field.Name)
-}
-
-func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Node_id(ctx, field)
-	case "hostname":
-		return ec.fieldContext_Node_hostname(ctx, field)
-	case "addr":
-		return ec.fieldContext_Node_addr(ctx, field)
-	case "status":
-		return ec.fieldContext_Node_status(ctx, field)
-	case "severity":
-		return ec.fieldContext_Node_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_Node_reason(ctx, field)
-	case "why":
-		return ec.fieldContext_Node_why(ctx, field)
-	case "labels":
-		return ec.fieldContext_Node_labels(ctx, field)
-	case "instances":
-		return ec.fieldContext_Node_instances(ctx, field)
-	case "services":
-		return ec.fieldContext_Node_services(ctx, field)
-	case "schedulable":
-		return ec.fieldContext_Node_schedulable(ctx, field)
-	case "drain":
-		return ec.fieldContext_Node_drain(ctx, field)
-	case "role":
-		return ec.fieldContext_Node_role(ctx, field)
-	case "cpuCount":
-		return ec.fieldContext_Node_cpuCount(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Node_memoryMb(ctx, field)
-	case "allocated":
-		return ec.fieldContext_Node_allocated(ctx, field)
-	case "free":
-		return ec.fieldContext_Node_free(ctx, field)
-	case "usage":
-		return ec.fieldContext_Node_usage(ctx, field)
-	case "conditions":
-		return ec.fieldContext_Node_conditions(ctx, field)
-	case "lastSeen":
-		return ec.fieldContext_Node_lastSeen(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Node_statusReason(ctx, field)
-	case "statusSince":
-		return ec.fieldContext_Node_statusSince(ctx, field)
-	case "images":
-		return ec.fieldContext_Node_images(ctx, field)
-	case "features":
-		return ec.fieldContext_Node_features(ctx, field)
-	case "hostPaths":
-		return ec.fieldContext_Node_hostPaths(ctx, field)
-	case "diskLimits":
-		return ec.fieldContext_Node_diskLimits(ctx, field)
-	case "subnet":
-		return ec.fieldContext_Node_subnet(ctx, field)
-	case "publishAddress":
-		return ec.fieldContext_Node_publishAddress(ctx, field)
-	case "paths":
-		return ec.fieldContext_Node_paths(ctx, field)
-	case "uid":
-		return ec.fieldContext_Node_uid(ctx, field)
-	case "version":
-		return ec.fieldContext_Node_version(ctx, field)
-	case "port":
-		return ec.fieldContext_Node_port(ctx, field)
-	case "secure":
-		return ec.fieldContext_Node_secure(ctx, field)
-	case "incarnation":
-		return ec.fieldContext_Node_incarnation(ctx, field)
-	case "bootId":
-		return ec.fieldContext_Node_bootId(ctx, field)
-	case "desiredRevision":
-		return ec.fieldContext_Node_desiredRevision(ctx, field)
-	case "registeredAt":
-		return ec.fieldContext_Node_registeredAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_Node_revision(ctx, field)
-	case "changes":
-		return ec.fieldContext_Node_changes(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Node_volumes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Node", field.Name)
-}
-
-func (ec *executionContext) childFields_NodeChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_NodeChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_NodeChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_NodeChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_NodeChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_NodeChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_NodeChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_NodeChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_NodeChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_NodeChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_NodeChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_NodeChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_NodeChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_NodeChange_left(ctx, field)
-	case "node":
-		return ec.fieldContext_NodeChange_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodeChange", field.Name)
-}
-
-func (ec *executionContext) childFields_NodeCondition(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_NodeCondition_node(ctx, field)
-	case "code":
-		return ec.fieldContext_NodeCondition_code(ctx, field)
-	case "message":
-		return ec.fieldContext_NodeCondition_message(ctx, field)
-	case "fix":
-		return ec.fieldContext_NodeCondition_fix(ctx, field)
-	case "object":
-		return ec.fieldContext_NodeCondition_object(ctx, field)
-	case "notice":
-		return ec.fieldContext_NodeCondition_notice(ctx, field)
-	case "since":
-		return ec.fieldContext_NodeCondition_since(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodeCondition", field.Name)
-}
-
-func (ec *executionContext) childFields_NodeConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_NodeConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_NodeConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_NodeConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_NodeConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodeConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_NodeEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_NodeEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_NodeEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodeEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_NodePath(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "to":
-		return ec.fieldContext_NodePath_to(ctx, field)
-	case "kind":
-		return ec.fieldContext_NodePath_kind(ctx, field)
-	case "via":
-		return ec.fieldContext_NodePath_via(ctx, field)
-	case "mtu":
-		return ec.fieldContext_NodePath_mtu(ctx, field)
-	case "text":
-		return ec.fieldContext_NodePath_text(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodePath", field.Name)
-}
-
-func (ec *executionContext) childFields_NodeRecovery(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_NodeRecovery_node(ctx, field)
-	case "parts":
-		return ec.fieldContext_NodeRecovery_parts(ctx, field)
-	case "leftBehind":
-		return ec.fieldContext_NodeRecovery_leftBehind(ctx, field)
-	case "warnings":
-		return ec.fieldContext_NodeRecovery_warnings(ctx, field)
-	case "removalCommands":
-		return ec.fieldContext_NodeRecovery_removalCommands(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type NodeRecovery", field.Name)
-}
-
-func (ec *executionContext) childFields_OCIImage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "reference":
-		return ec.fieldContext_OCIImage_reference(ctx, field)
-	case "architectures":
-		return ec.fieldContext_OCIImage_architectures(ctx, field)
-	case "config":
-		return ec.fieldContext_OCIImage_config(ctx, field)
-	case "layers":
-		return ec.fieldContext_OCIImage_layers(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type OCIImage", field.Name)
-}
-
-func (ec *executionContext) childFields_OpenProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "project":
-		return ec.fieldContext_OpenProjectPayload_project(ctx, field)
-	case "revision":
-		return ec.fieldContext_OpenProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type OpenProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Operation(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Operation_id(ctx, field)
-	case "kind":
-		return ec.fieldContext_Operation_kind(ctx, field)
-	case "subject":
-		return ec.fieldContext_Operation_subject(ctx, field)
-	case "project":
-		return ec.fieldContext_Operation_project(ctx, field)
-	case "summary":
-		return ec.fieldContext_Operation_summary(ctx, field)
-	case "step":
-		return ec.fieldContext_Operation_step(ctx, field)
-	case "progress":
-		return ec.fieldContext_Operation_progress(ctx, field)
-	case "waitsFor":
-		return ec.fieldContext_Operation_waitsFor(ctx, field)
-	case "actor":
-		return ec.fieldContext_Operation_actor(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_Operation_startedAt(ctx, field)
-	case "cancelCommand":
-		return ec.fieldContext_Operation_cancelCommand(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Operation", field.Name)
+func childFields_AppStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type AppStatus does not have child fields")
+}
+
+func childFields_BindKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type BindKind does not have child fields")
+}
+
+func childFields_Boolean(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Boolean does not have child fields")
+}
+
+func childFields_Bytes(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Bytes does not have child fields")
+}
+
+func childFields_CertificateSource(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type CertificateSource does not have child fields")
+}
+
+func childFields_ChangeKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ChangeKind does not have child fields")
+}
+
+func childFields_CheckKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type CheckKind does not have child fields")
+}
+
+func childFields_CheckStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type CheckStatus does not have child fields")
+}
+
+func childFields_ConditionName(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ConditionName does not have child fields")
+}
+
+func childFields_ConditionStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ConditionStatus does not have child fields")
+}
+
+func childFields_CopyPurpose(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type CopyPurpose does not have child fields")
+}
+
+func childFields_CopyStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type CopyStatus does not have child fields")
+}
+
+func childFields_Cursor(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Cursor does not have child fields")
+}
+
+func childFields_DependencyCondition(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type DependencyCondition does not have child fields")
+}
+
+func childFields_DesiredStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type DesiredStatus does not have child fields")
+}
+
+func childFields_DifferenceKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type DifferenceKind does not have child fields")
+}
+
+func childFields_Duration(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Duration does not have child fields")
+}
+
+func childFields_EncryptionStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type EncryptionStatus does not have child fields")
+}
+
+func childFields_EntryStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type EntryStatus does not have child fields")
+}
+
+func childFields_EventType(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type EventType does not have child fields")
+}
+
+func childFields_Float(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Float does not have child fields")
+}
+
+func childFields_FollowingStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type FollowingStatus does not have child fields")
+}
+
+func childFields_ForwardingMode(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ForwardingMode does not have child fields")
+}
+
+func childFields_HostProtocol(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type HostProtocol does not have child fields")
+}
+
+func childFields_HostStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type HostStatus does not have child fields")
+}
+
+func childFields_ID(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ID does not have child fields")
+}
+
+func childFields_InputKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type InputKind does not have child fields")
+}
+
+func childFields_InstanceStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type InstanceStatus does not have child fields")
+}
+
+func childFields_InstanceType(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type InstanceType does not have child fields")
+}
+
+func childFields_Int(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Int does not have child fields")
+}
+
+func childFields_Int64(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Int64 does not have child fields")
+}
+
+func childFields_JSON(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type JSON does not have child fields")
+}
+
+func childFields_JobRunStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type JobRunStatus does not have child fields")
+}
+
+func childFields_KeyStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type KeyStatus does not have child fields")
+}
+
+func childFields_LinkKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type LinkKind does not have child fields")
+}
+
+func childFields_LinkStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type LinkStatus does not have child fields")
+}
+
+func childFields_LogStream(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type LogStream does not have child fields")
+}
+
+func childFields_Map(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Map does not have child fields")
+}
+
+func childFields_MoveAction(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type MoveAction does not have child fields")
+}
+
+func childFields_NodeRole(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type NodeRole does not have child fields")
 }
 
-func (ec *executionContext) childFields_OperationList(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "operations":
-		return ec.fieldContext_OperationList_operations(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type OperationList", field.Name)
-}
-
-func (ec *executionContext) childFields_OperationProgress(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "done":
-		return ec.fieldContext_OperationProgress_done(ctx, field)
-	case "total":
-		return ec.fieldContext_OperationProgress_total(ctx, field)
-	case "unit":
-		return ec.fieldContext_OperationProgress_unit(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type OperationProgress", field.Name)
-}
-
-func (ec *executionContext) childFields_Origin(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "inputs":
-		return ec.fieldContext_Origin_inputs(ctx, field)
-	case "profiles":
-		return ec.fieldContext_Origin_profiles(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Origin", field.Name)
-}
-
-func (ec *executionContext) childFields_Outage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "beganAt":
-		return ec.fieldContext_Outage_beganAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_Outage_endedAt(ctx, field)
-	case "duration":
-		return ec.fieldContext_Outage_duration(ctx, field)
-	case "reason":
-		return ec.fieldContext_Outage_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Outage", field.Name)
-}
-
-func (ec *executionContext) childFields_Overview(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_Overview_at(ctx, field)
-	case "reset":
-		return ec.fieldContext_Overview_reset(ctx, field)
-	case "cursor":
-		return ec.fieldContext_Overview_cursor(ctx, field)
-	case "updated":
-		return ec.fieldContext_Overview_updated(ctx, field)
-	case "removed":
-		return ec.fieldContext_Overview_removed(ctx, field)
-	case "changes":
-		return ec.fieldContext_Overview_changes(ctx, field)
-	case "gap":
-		return ec.fieldContext_Overview_gap(ctx, field)
-	case "accessChanged":
-		return ec.fieldContext_Overview_accessChanged(ctx, field)
-	case "why":
-		return ec.fieldContext_Overview_why(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Overview", field.Name)
-}
-
-func (ec *executionContext) childFields_PageInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "hasNextPage":
-		return ec.fieldContext_PageInfo_hasNextPage(ctx, field)
-	case "hasPreviousPage":
-		return ec.fieldContext_PageInfo_hasPreviousPage(ctx, field)
-	case "startCursor":
-		return ec.fieldContext_PageInfo_startCursor(ctx, field)
-	case "endCursor":
-		return ec.fieldContext_PageInfo_endCursor(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PageInfo", field.Name)
-}
-
-func (ec *executionContext) childFields_ParsedVariables(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "env":
-		return ec.fieldContext_ParsedVariables_env(ctx, field)
-	case "notes":
-		return ec.fieldContext_ParsedVariables_notes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ParsedVariables", field.Name)
-}
-
-func (ec *executionContext) childFields_PauseRolloutPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_PauseRolloutPayload_app(ctx, field)
-	case "revision":
-		return ec.fieldContext_PauseRolloutPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PauseRolloutPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Peer(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Peer_id(ctx, field)
-	case "addr":
-		return ec.fieldContext_Peer_addr(ctx, field)
-	case "subnet":
-		return ec.fieldContext_Peer_subnet(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Peer", field.Name)
-}
-
-func (ec *executionContext) childFields_PeerChanges(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "tag":
-		return ec.fieldContext_PeerChanges_tag(ctx, field)
-	case "network":
-		return ec.fieldContext_PeerChanges_network(ctx, field)
-	case "subnet":
-		return ec.fieldContext_PeerChanges_subnet(ctx, field)
-	case "complete":
-		return ec.fieldContext_PeerChanges_complete(ctx, field)
-	case "nodes":
-		return ec.fieldContext_PeerChanges_nodes(ctx, field)
-	case "gone":
-		return ec.fieldContext_PeerChanges_gone(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PeerChanges", field.Name)
-}
-
-func (ec *executionContext) childFields_Peers(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "tag":
-		return ec.fieldContext_Peers_tag(ctx, field)
-	case "network":
-		return ec.fieldContext_Peers_network(ctx, field)
-	case "subnet":
-		return ec.fieldContext_Peers_subnet(ctx, field)
-	case "nodes":
-		return ec.fieldContext_Peers_nodes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Peers", field.Name)
-}
-
-func (ec *executionContext) childFields_Placement(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "replica":
-		return ec.fieldContext_Placement_replica(ctx, field)
-	case "action":
-		return ec.fieldContext_Placement_action(ctx, field)
-	case "node":
-		return ec.fieldContext_Placement_node(ctx, field)
-	case "reason":
-		return ec.fieldContext_Placement_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Placement", field.Name)
-}
-
-func (ec *executionContext) childFields_PlannedApp(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_PlannedApp_name(ctx, field)
-	case "action":
-		return ec.fieldContext_PlannedApp_action(ctx, field)
-	case "reason":
-		return ec.fieldContext_PlannedApp_reason(ctx, field)
-	case "plan":
-		return ec.fieldContext_PlannedApp_plan(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PlannedApp", field.Name)
-}
-
-func (ec *executionContext) childFields_PlannedHost(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "host":
-		return ec.fieldContext_PlannedHost_host(ctx, field)
-	case "port":
-		return ec.fieldContext_PlannedHost_port(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PlannedHost", field.Name)
-}
-
-func (ec *executionContext) childFields_PlannedJob(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_PlannedJob_name(ctx, field)
-	case "action":
-		return ec.fieldContext_PlannedJob_action(ctx, field)
-	case "nextTimes":
-		return ec.fieldContext_PlannedJob_nextTimes(ctx, field)
-	case "timeZone":
-		return ec.fieldContext_PlannedJob_timeZone(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PlannedJob", field.Name)
-}
-
-func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "replica":
-		return ec.fieldContext_PlannedVolume_replica(ctx, field)
-	case "path":
-		return ec.fieldContext_PlannedVolume_path(ctx, field)
-	case "volume":
-		return ec.fieldContext_PlannedVolume_volume(ctx, field)
-	case "use":
-		return ec.fieldContext_PlannedVolume_use(ctx, field)
-	case "sharedWith":
-		return ec.fieldContext_PlannedVolume_sharedWith(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PlannedVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_PortMapping(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "port":
-		return ec.fieldContext_PortMapping_port(ctx, field)
-	case "target":
-		return ec.fieldContext_PortMapping_target(ctx, field)
-	case "count":
-		return ec.fieldContext_PortMapping_count(ctx, field)
-	case "protocol":
-		return ec.fieldContext_PortMapping_protocol(ctx, field)
-	case "address":
-		return ec.fieldContext_PortMapping_address(ctx, field)
-	case "assigned":
-		return ec.fieldContext_PortMapping_assigned(ctx, field)
-	case "public":
-		return ec.fieldContext_PortMapping_public(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PortMapping", field.Name)
-}
-
-func (ec *executionContext) childFields_ProbeRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_ProbeRequest_kind(ctx, field)
-	case "machine":
-		return ec.fieldContext_ProbeRequest_machine(ctx, field)
-	case "target":
-		return ec.fieldContext_ProbeRequest_target(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProbeRequest", field.Name)
-}
-
-func (ec *executionContext) childFields_Problem(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Problem_id(ctx, field)
-	case "code":
-		return ec.fieldContext_Problem_code(ctx, field)
-	case "kind":
-		return ec.fieldContext_Problem_kind(ctx, field)
-	case "subjectId":
-		return ec.fieldContext_Problem_subjectId(ctx, field)
-	case "subject":
-		return ec.fieldContext_Problem_subject(ctx, field)
-	case "project":
-		return ec.fieldContext_Problem_project(ctx, field)
-	case "severity":
-		return ec.fieldContext_Problem_severity(ctx, field)
-	case "notice":
-		return ec.fieldContext_Problem_notice(ctx, field)
-	case "since":
-		return ec.fieldContext_Problem_since(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_Problem_endedAt(ctx, field)
-	case "causeId":
-		return ec.fieldContext_Problem_causeId(ctx, field)
-	case "summary":
-		return ec.fieldContext_Problem_summary(ctx, field)
-	case "because":
-		return ec.fieldContext_Problem_because(ctx, field)
-	case "remedies":
-		return ec.fieldContext_Problem_remedies(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Problem", field.Name)
-}
-
-func (ec *executionContext) childFields_Project(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Project_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Project_name(ctx, field)
-	case "closed":
-		return ec.fieldContext_Project_closed(ctx, field)
-	case "allowed":
-		return ec.fieldContext_Project_allowed(ctx, field)
-	case "apps":
-		return ec.fieldContext_Project_apps(ctx, field)
-	case "networks":
-		return ec.fieldContext_Project_networks(ctx, field)
-	case "exceptions":
-		return ec.fieldContext_Project_exceptions(ctx, field)
-	case "applied":
-		return ec.fieldContext_Project_applied(ctx, field)
-	case "versions":
-		return ec.fieldContext_Project_versions(ctx, field)
-	case "jobs":
-		return ec.fieldContext_Project_jobs(ctx, field)
-	case "hosts":
-		return ec.fieldContext_Project_hosts(ctx, field)
-	case "secrets":
-		return ec.fieldContext_Project_secrets(ctx, field)
-	case "images":
-		return ec.fieldContext_Project_images(ctx, field)
-	case "volumes":
-		return ec.fieldContext_Project_volumes(ctx, field)
-	case "changes":
-		return ec.fieldContext_Project_changes(ctx, field)
-	case "isolated":
-		return ec.fieldContext_Project_isolated(ctx, field)
-	case "copy":
-		return ec.fieldContext_Project_copy(ctx, field)
-	case "copies":
-		return ec.fieldContext_Project_copies(ctx, field)
-	case "state":
-		return ec.fieldContext_Project_state(ctx, field)
-	case "stateReason":
-		return ec.fieldContext_Project_stateReason(ctx, field)
-	case "severity":
-		return ec.fieldContext_Project_severity(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Project", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_ProjectChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_ProjectChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_ProjectChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_ProjectChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_ProjectChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_ProjectChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_ProjectChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_ProjectChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_ProjectChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_ProjectChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_ProjectChange_left(ctx, field)
-	case "project":
-		return ec.fieldContext_ProjectChange_project(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectChange", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_ProjectConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ProjectConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_ProjectConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_ProjectConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectCopy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_ProjectCopy_name(ctx, field)
-	case "copyOf":
-		return ec.fieldContext_ProjectCopy_copyOf(ctx, field)
-	case "version":
-		return ec.fieldContext_ProjectCopy_version(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_ProjectCopy_dataAt(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_ProjectCopy_createdAt(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_ProjectCopy_expiresAt(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectCopy_actor(ctx, field)
-	case "purpose":
-		return ec.fieldContext_ProjectCopy_purpose(ctx, field)
-	case "owner":
-		return ec.fieldContext_ProjectCopy_owner(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectCopy_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_ProjectCopy_statusReason(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ProjectCopy_volumes(ctx, field)
-	case "severity":
-		return ec.fieldContext_ProjectCopy_severity(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectCopy", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_ProjectEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_ProjectEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectFollowing(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "project":
-		return ec.fieldContext_ProjectFollowing_project(ctx, field)
-	case "schedule":
-		return ec.fieldContext_ProjectFollowing_schedule(ctx, field)
-	case "timeZone":
-		return ec.fieldContext_ProjectFollowing_timeZone(ctx, field)
-	case "apply":
-		return ec.fieldContext_ProjectFollowing_apply(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectFollowing_actor(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectFollowing_status(ctx, field)
-	case "nextAt":
-		return ec.fieldContext_ProjectFollowing_nextAt(ctx, field)
-	case "lookedAt":
-		return ec.fieldContext_ProjectFollowing_lookedAt(ctx, field)
-	case "problem":
-		return ec.fieldContext_ProjectFollowing_problem(ctx, field)
-	case "tags":
-		return ec.fieldContext_ProjectFollowing_tags(ctx, field)
-	case "updates":
-		return ec.fieldContext_ProjectFollowing_updates(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectFollowing", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectMove(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_ProjectMove_id(ctx, field)
-	case "project":
-		return ec.fieldContext_ProjectMove_project(ctx, field)
-	case "to":
-		return ec.fieldContext_ProjectMove_to(ctx, field)
-	case "from":
-		return ec.fieldContext_ProjectMove_from(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectMove_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_ProjectMove_statusReason(ctx, field)
-	case "replicas":
-		return ec.fieldContext_ProjectMove_replicas(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ProjectMove_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_ProjectMove_warnings(ctx, field)
-	case "transferred":
-		return ec.fieldContext_ProjectMove_transferred(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_ProjectMove_createdAt(ctx, field)
-	case "stoppingAt":
-		return ec.fieldContext_ProjectMove_stoppingAt(ctx, field)
-	case "stoppedAt":
-		return ec.fieldContext_ProjectMove_stoppedAt(ctx, field)
-	case "switchedAt":
-		return ec.fieldContext_ProjectMove_switchedAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_ProjectMove_endedAt(ctx, field)
-	case "instance":
-		return ec.fieldContext_ProjectMove_instance(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectMove", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectMoveChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_ProjectMoveChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_ProjectMoveChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_ProjectMoveChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_ProjectMoveChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_ProjectMoveChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_ProjectMoveChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_ProjectMoveChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectMoveChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_ProjectMoveChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_ProjectMoveChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_ProjectMoveChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectMoveChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_ProjectMoveChange_left(ctx, field)
-	case "move":
-		return ec.fieldContext_ProjectMoveChange_move(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectMoveChange", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectNetwork(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_ProjectNetwork_name(ctx, field)
-	case "apps":
-		return ec.fieldContext_ProjectNetwork_apps(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectNetwork", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "baseVersion":
-		return ec.fieldContext_ProjectPlan_baseVersion(ctx, field)
-	case "version":
-		return ec.fieldContext_ProjectPlan_version(ctx, field)
-	case "rollbackOf":
-		return ec.fieldContext_ProjectPlan_rollbackOf(ctx, field)
-	case "changed":
-		return ec.fieldContext_ProjectPlan_changed(ctx, field)
-	case "takesOver":
-		return ec.fieldContext_ProjectPlan_takesOver(ctx, field)
-	case "closes":
-		return ec.fieldContext_ProjectPlan_closes(ctx, field)
-	case "apps":
-		return ec.fieldContext_ProjectPlan_apps(ctx, field)
-	case "jobs":
-		return ec.fieldContext_ProjectPlan_jobs(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ProjectPlan_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_ProjectPlan_warnings(ctx, field)
-	case "backsUp":
-		return ec.fieldContext_ProjectPlan_backsUp(ctx, field)
-	case "undo":
-		return ec.fieldContext_ProjectPlan_undo(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectPlan", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectUndo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "version":
-		return ec.fieldContext_ProjectUndo_version(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_ProjectUndo_dataAt(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectUndo_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_ProjectUndo_statusReason(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ProjectUndo_volumes(ctx, field)
-	case "changedSecrets":
-		return ec.fieldContext_ProjectUndo_changedSecrets(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectUndo_actor(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_ProjectUndo_createdAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_ProjectUndo_endedAt(ctx, field)
-	case "jobs":
-		return ec.fieldContext_ProjectUndo_jobs(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectUndo", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectVariable(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_ProjectVariable_name(ctx, field)
-	case "empty":
-		return ec.fieldContext_ProjectVariable_empty(ctx, field)
-	case "status":
-		return ec.fieldContext_ProjectVariable_status(ctx, field)
-	case "updatedAt":
-		return ec.fieldContext_ProjectVariable_updatedAt(ctx, field)
-	case "updatedBy":
-		return ec.fieldContext_ProjectVariable_updatedBy(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectVariable", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectVariables(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "variables":
-		return ec.fieldContext_ProjectVariables_variables(ctx, field)
-	case "pasted":
-		return ec.fieldContext_ProjectVariables_pasted(ctx, field)
-	case "removed":
-		return ec.fieldContext_ProjectVariables_removed(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectVariables", field.Name)
-}
-
-func (ec *executionContext) childFields_ProjectVersion(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "number":
-		return ec.fieldContext_ProjectVersion_number(ctx, field)
-	case "apps":
-		return ec.fieldContext_ProjectVersion_apps(ctx, field)
-	case "rollbackOf":
-		return ec.fieldContext_ProjectVersion_rollbackOf(ctx, field)
-	case "completed":
-		return ec.fieldContext_ProjectVersion_completed(ctx, field)
-	case "actor":
-		return ec.fieldContext_ProjectVersion_actor(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_ProjectVersion_createdAt(ctx, field)
-	case "commit":
-		return ec.fieldContext_ProjectVersion_commit(ctx, field)
-	case "origin":
-		return ec.fieldContext_ProjectVersion_origin(ctx, field)
-	case "verdict":
-		return ec.fieldContext_ProjectVersion_verdict(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ProjectVersion", field.Name)
-}
-
-func (ec *executionContext) childFields_PruneBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "backups":
-		return ec.fieldContext_PruneBackupsPayload_backups(ctx, field)
-	case "revision":
-		return ec.fieldContext_PruneBackupsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PruneBackupsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_PruneImagesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "images":
-		return ec.fieldContext_PruneImagesPayload_images(ctx, field)
-	case "revision":
-		return ec.fieldContext_PruneImagesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PruneImagesPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "port":
-		return ec.fieldContext_Published_port(ctx, field)
-	case "protocol":
-		return ec.fieldContext_Published_protocol(ctx, field)
-	case "address":
-		return ec.fieldContext_Published_address(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Published", field.Name)
-}
-
-func (ec *executionContext) childFields_PullImagePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "pull":
-		return ec.fieldContext_PullImagePayload_pull(ctx, field)
-	case "revision":
-		return ec.fieldContext_PullImagePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type PullImagePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Reach(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "reachable":
-		return ec.fieldContext_Reach_reachable(ctx, field)
-	case "summary":
-		return ec.fieldContext_Reach_summary(ctx, field)
-	case "links":
-		return ec.fieldContext_Reach_links(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Reach", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoverAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_RecoverAppPayload_app(ctx, field)
-	case "jobs":
-		return ec.fieldContext_RecoverAppPayload_jobs(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RecoverAppPayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoverAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoverInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_RecoverInstancePayload_instance(ctx, field)
-	case "job":
-		return ec.fieldContext_RecoverInstancePayload_job(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RecoverInstancePayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_RecoverInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoverInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoverNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "recovery":
-		return ec.fieldContext_RecoverNodePayload_recovery(ctx, field)
-	case "revision":
-		return ec.fieldContext_RecoverNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoverNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoverProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "apps":
-		return ec.fieldContext_RecoverProjectPayload_apps(ctx, field)
-	case "jobs":
-		return ec.fieldContext_RecoverProjectPayload_jobs(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RecoverProjectPayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_RecoverProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoverProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoveredVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_RecoveredVolume_name(ctx, field)
-	case "backupAt":
-		return ec.fieldContext_RecoveredVolume_backupAt(ctx, field)
-	case "to":
-		return ec.fieldContext_RecoveredVolume_to(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoveredVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_RecoveryPart(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_RecoveryPart_name(ctx, field)
-	case "instanceId":
-		return ec.fieldContext_RecoveryPart_instanceId(ctx, field)
-	case "volumes":
-		return ec.fieldContext_RecoveryPart_volumes(ctx, field)
-	case "obstacle":
-		return ec.fieldContext_RecoveryPart_obstacle(ctx, field)
-	case "appIds":
-		return ec.fieldContext_RecoveryPart_appIds(ctx, field)
-	case "jobIds":
-		return ec.fieldContext_RecoveryPart_jobIds(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RecoveryPart", field.Name)
-}
-
-func (ec *executionContext) childFields_Refusal(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_Refusal_node(ctx, field)
-	case "reason":
-		return ec.fieldContext_Refusal_reason(ctx, field)
-	case "need":
-		return ec.fieldContext_Refusal_need(ctx, field)
-	case "have":
-		return ec.fieldContext_Refusal_have(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_Refusal_reasonCode(ctx, field)
-	case "reasonSubject":
-		return ec.fieldContext_Refusal_reasonSubject(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Refusal", field.Name)
-}
-
-func (ec *executionContext) childFields_RegisterNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_RegisterNodePayload_node(ctx, field)
-	case "server":
-		return ec.fieldContext_RegisterNodePayload_server(ctx, field)
-	case "remove":
-		return ec.fieldContext_RegisterNodePayload_remove(ctx, field)
-	case "revision":
-		return ec.fieldContext_RegisterNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegisterNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RegisterPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "registration":
-		return ec.fieldContext_RegisterPayload_registration(ctx, field)
-	case "revision":
-		return ec.fieldContext_RegisterPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegisterPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RegisterServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_RegisterServicePayload_service(ctx, field)
-	case "created":
-		return ec.fieldContext_RegisterServicePayload_created(ctx, field)
-	case "differences":
-		return ec.fieldContext_RegisterServicePayload_differences(ctx, field)
-	case "revision":
-		return ec.fieldContext_RegisterServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegisterServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Registration(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Registration_id(ctx, field)
-	case "key":
-		return ec.fieldContext_Registration_key(ctx, field)
-	case "cluster":
-		return ec.fieldContext_Registration_cluster(ctx, field)
-	case "protocol":
-		return ec.fieldContext_Registration_protocol(ctx, field)
-	case "service":
-		return ec.fieldContext_Registration_service(ctx, field)
-	case "address":
-		return ec.fieldContext_Registration_address(ctx, field)
-	case "port":
-		return ec.fieldContext_Registration_port(ctx, field)
-	case "priority":
-		return ec.fieldContext_Registration_priority(ctx, field)
-	case "annotations":
-		return ec.fieldContext_Registration_annotations(ctx, field)
-	case "ttl":
-		return ec.fieldContext_Registration_ttl(ctx, field)
-	case "own":
-		return ec.fieldContext_Registration_own(ctx, field)
-	case "origin":
-		return ec.fieldContext_Registration_origin(ctx, field)
-	case "owners":
-		return ec.fieldContext_Registration_owners(ctx, field)
-	case "status":
-		return ec.fieldContext_Registration_status(ctx, field)
-	case "stale":
-		return ec.fieldContext_Registration_stale(ctx, field)
-	case "registeredAt":
-		return ec.fieldContext_Registration_registeredAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_Registration_revision(ctx, field)
-	case "dnsName":
-		return ec.fieldContext_Registration_dnsName(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Registration", field.Name)
-}
-
-func (ec *executionContext) childFields_RegistrationChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_RegistrationChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_RegistrationChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_RegistrationChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_RegistrationChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_RegistrationChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_RegistrationChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_RegistrationChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_RegistrationChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_RegistrationChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_RegistrationChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_RegistrationChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_RegistrationChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_RegistrationChange_left(ctx, field)
-	case "registration":
-		return ec.fieldContext_RegistrationChange_registration(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegistrationChange", field.Name)
-}
-
-func (ec *executionContext) childFields_RegistrationSpec(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cluster":
-		return ec.fieldContext_RegistrationSpec_cluster(ctx, field)
-	case "protocol":
-		return ec.fieldContext_RegistrationSpec_protocol(ctx, field)
-	case "service":
-		return ec.fieldContext_RegistrationSpec_service(ctx, field)
-	case "address":
-		return ec.fieldContext_RegistrationSpec_address(ctx, field)
-	case "port":
-		return ec.fieldContext_RegistrationSpec_port(ctx, field)
-	case "priority":
-		return ec.fieldContext_RegistrationSpec_priority(ctx, field)
-	case "annotations":
-		return ec.fieldContext_RegistrationSpec_annotations(ctx, field)
-	case "ttl":
-		return ec.fieldContext_RegistrationSpec_ttl(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegistrationSpec", field.Name)
-}
-
-func (ec *executionContext) childFields_Registrations(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "entries":
-		return ec.fieldContext_Registrations_entries(ctx, field)
-	case "complete":
-		return ec.fieldContext_Registrations_complete(ctx, field)
-	case "asOf":
-		return ec.fieldContext_Registrations_asOf(ctx, field)
-	case "revision":
-		return ec.fieldContext_Registrations_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Registrations", field.Name)
-}
-
-func (ec *executionContext) childFields_RegistryLogin(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "host":
-		return ec.fieldContext_RegistryLogin_host(ctx, field)
-	case "username":
-		return ec.fieldContext_RegistryLogin_username(ctx, field)
-	case "hasCa":
-		return ec.fieldContext_RegistryLogin_hasCa(ctx, field)
-	case "plainHttp":
-		return ec.fieldContext_RegistryLogin_plainHttp(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RegistryLogin", field.Name)
-}
-
-func (ec *executionContext) childFields_Rehearsal(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Rehearsal_id(ctx, field)
-	case "project":
-		return ec.fieldContext_Rehearsal_project(ctx, field)
-	case "copy":
-		return ec.fieldContext_Rehearsal_copy(ctx, field)
-	case "status":
-		return ec.fieldContext_Rehearsal_status(ctx, field)
-	case "result":
-		return ec.fieldContext_Rehearsal_result(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Rehearsal_statusReason(ctx, field)
-	case "apply":
-		return ec.fieldContext_Rehearsal_apply(ctx, field)
-	case "baseVersion":
-		return ec.fieldContext_Rehearsal_baseVersion(ctx, field)
-	case "version":
-		return ec.fieldContext_Rehearsal_version(ctx, field)
-	case "notApplied":
-		return ec.fieldContext_Rehearsal_notApplied(ctx, field)
-	case "images":
-		return ec.fieldContext_Rehearsal_images(ctx, field)
-	case "checks":
-		return ec.fieldContext_Rehearsal_checks(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_Rehearsal_dataAt(ctx, field)
-	case "copyTime":
-		return ec.fieldContext_Rehearsal_copyTime(ctx, field)
-	case "controlTime":
-		return ec.fieldContext_Rehearsal_controlTime(ctx, field)
-	case "updateTime":
-		return ec.fieldContext_Rehearsal_updateTime(ctx, field)
-	case "migrationTime":
-		return ec.fieldContext_Rehearsal_migrationTime(ctx, field)
-	case "actor":
-		return ec.fieldContext_Rehearsal_actor(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_Rehearsal_createdAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_Rehearsal_endedAt(ctx, field)
-	case "report":
-		return ec.fieldContext_Rehearsal_report(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Rehearsal", field.Name)
-}
-
-func (ec *executionContext) childFields_RehearsalCheck(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_RehearsalCheck_kind(ctx, field)
-	case "app":
-		return ec.fieldContext_RehearsalCheck_app(ctx, field)
-	case "host":
-		return ec.fieldContext_RehearsalCheck_host(ctx, field)
-	case "before":
-		return ec.fieldContext_RehearsalCheck_before(ctx, field)
-	case "after":
-		return ec.fieldContext_RehearsalCheck_after(ctx, field)
-	case "passed":
-		return ec.fieldContext_RehearsalCheck_passed(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RehearsalCheck", field.Name)
-}
-
-func (ec *executionContext) childFields_RehearsalFinding(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "subject":
-		return ec.fieldContext_RehearsalFinding_subject(ctx, field)
-	case "text":
-		return ec.fieldContext_RehearsalFinding_text(ctx, field)
-	case "stops":
-		return ec.fieldContext_RehearsalFinding_stops(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RehearsalFinding", field.Name)
-}
-
-func (ec *executionContext) childFields_RehearsalReport(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "pages":
-		return ec.fieldContext_RehearsalReport_pages(ctx, field)
-	case "samePages":
-		return ec.fieldContext_RehearsalReport_samePages(ctx, field)
-	case "tables":
-		return ec.fieldContext_RehearsalReport_tables(ctx, field)
-	case "sameTables":
-		return ec.fieldContext_RehearsalReport_sameTables(ctx, field)
-	case "longestWait":
-		return ec.fieldContext_RehearsalReport_longestWait(ctx, field)
-	case "findings":
-		return ec.fieldContext_RehearsalReport_findings(ctx, field)
-	case "notChecked":
-		return ec.fieldContext_RehearsalReport_notChecked(ctx, field)
-	case "acceptable":
-		return ec.fieldContext_RehearsalReport_acceptable(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RehearsalReport", field.Name)
-}
-
-func (ec *executionContext) childFields_RehearseComposePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "rehearsal":
-		return ec.fieldContext_RehearseComposePayload_rehearsal(ctx, field)
-	case "revision":
-		return ec.fieldContext_RehearseComposePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RehearseComposePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RehearseProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "rehearsal":
-		return ec.fieldContext_RehearseProjectPayload_rehearsal(ctx, field)
-	case "revision":
-		return ec.fieldContext_RehearseProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RehearseProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Release(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Release_id(ctx, field)
-	case "appId":
-		return ec.fieldContext_Release_appId(ctx, field)
-	case "number":
-		return ec.fieldContext_Release_number(ctx, field)
-	case "restartOf":
-		return ec.fieldContext_Release_restartOf(ctx, field)
-	case "status":
-		return ec.fieldContext_Release_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Release_statusReason(ctx, field)
-	case "output":
-		return ec.fieldContext_Release_output(ctx, field)
-	case "imageDigest":
-		return ec.fieldContext_Release_imageDigest(ctx, field)
-	case "spec":
-		return ec.fieldContext_Release_spec(ctx, field)
-	case "reservation":
-		return ec.fieldContext_Release_reservation(ctx, field)
-	case "envNames":
-		return ec.fieldContext_Release_envNames(ctx, field)
-	case "beforeDeploy":
-		return ec.fieldContext_Release_beforeDeploy(ctx, field)
-	case "exclusive":
-		return ec.fieldContext_Release_exclusive(ctx, field)
-	case "onePerNode":
-		return ec.fieldContext_Release_onePerNode(ctx, field)
-	case "actor":
-		return ec.fieldContext_Release_actor(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_Release_createdAt(ctx, field)
-	case "temporaryVolumes":
-		return ec.fieldContext_Release_temporaryVolumes(ctx, field)
-	case "sharedVolumes":
-		return ec.fieldContext_Release_sharedVolumes(ctx, field)
-	case "publicPorts":
-		return ec.fieldContext_Release_publicPorts(ctx, field)
-	case "changes":
-		return ec.fieldContext_Release_changes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Release", field.Name)
-}
-
-func (ec *executionContext) childFields_ReleaseBrakePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "brake":
-		return ec.fieldContext_ReleaseBrakePayload_brake(ctx, field)
-	case "revision":
-		return ec.fieldContext_ReleaseBrakePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReleaseBrakePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "image":
-		return ec.fieldContext_ReleaseSpec_image(ctx, field)
-	case "cpuLimit":
-		return ec.fieldContext_ReleaseSpec_cpuLimit(ctx, field)
-	case "memLimitMb":
-		return ec.fieldContext_ReleaseSpec_memLimitMb(ctx, field)
-	case "diskLimitMb":
-		return ec.fieldContext_ReleaseSpec_diskLimitMb(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ReleaseSpec_volumes(ctx, field)
-	case "capabilities":
-		return ec.fieldContext_ReleaseSpec_capabilities(ctx, field)
-	case "labels":
-		return ec.fieldContext_ReleaseSpec_labels(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_ReleaseSpec_nodeId(ctx, field)
-	case "nodeSelector":
-		return ec.fieldContext_ReleaseSpec_nodeSelector(ctx, field)
-	case "deployUrl":
-		return ec.fieldContext_ReleaseSpec_deployUrl(ctx, field)
-	case "sha256":
-		return ec.fieldContext_ReleaseSpec_sha256(ctx, field)
-	case "command":
-		return ec.fieldContext_ReleaseSpec_command(ctx, field)
-	case "user":
-		return ec.fieldContext_ReleaseSpec_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_ReleaseSpec_dir(ctx, field)
-	case "stopSignal":
-		return ec.fieldContext_ReleaseSpec_stopSignal(ctx, field)
-	case "port":
-		return ec.fieldContext_ReleaseSpec_port(ctx, field)
-	case "ports":
-		return ec.fieldContext_ReleaseSpec_ports(ctx, field)
-	case "checks":
-		return ec.fieldContext_ReleaseSpec_checks(ctx, field)
-	case "restart":
-		return ec.fieldContext_ReleaseSpec_restart(ctx, field)
-	case "registerWhenStable":
-		return ec.fieldContext_ReleaseSpec_registerWhenStable(ctx, field)
-	case "requireReachable":
-		return ec.fieldContext_ReleaseSpec_requireReachable(ctx, field)
-	case "stableFor":
-		return ec.fieldContext_ReleaseSpec_stableFor(ctx, field)
-	case "drainFor":
-		return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
-	case "runtime":
-		return ec.fieldContext_ReleaseSpec_runtime(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReleaseSpec", field.Name)
-}
-
-func (ec *executionContext) childFields_Remedy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "title":
-		return ec.fieldContext_Remedy_title(ctx, field)
-	case "text":
-		return ec.fieldContext_Remedy_text(ctx, field)
-	case "command":
-		return ec.fieldContext_Remedy_command(ctx, field)
-	case "host":
-		return ec.fieldContext_Remedy_host(ctx, field)
-	case "mutation":
-		return ec.fieldContext_Remedy_mutation(ctx, field)
-	case "requires":
-		return ec.fieldContext_Remedy_requires(ctx, field)
-	case "affects":
-		return ec.fieldContext_Remedy_affects(ctx, field)
-	case "object":
-		return ec.fieldContext_Remedy_object(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Remedy", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "discarded":
-		return ec.fieldContext_RemoveAlertTargetPayload_discarded(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveAlertTargetPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveAlertTargetPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_RemoveAppPayload_app(ctx, field)
-	case "plan":
-		return ec.fieldContext_RemoveAppPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveAppPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "certificate":
-		return ec.fieldContext_RemoveHostCertificatePayload_certificate(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveHostCertificatePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveHostCertificatePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveImagePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "image":
-		return ec.fieldContext_RemoveImagePayload_image(ctx, field)
-	case "usedBy":
-		return ec.fieldContext_RemoveImagePayload_usedBy(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveImagePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveImagePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_RemoveJobPayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveJobPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveJobPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_RemoveNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_RemoveProjectPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveSecretPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "secret":
-		return ec.fieldContext_RemoveSecretPayload_secret(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveSecretPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveSecretPayload", field.Name)
+func childFields_NodeStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type NodeStatus does not have child fields")
 }
 
-func (ec *executionContext) childFields_RemoveServerPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "revision":
-		return ec.fieldContext_RemoveServerPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveServerPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_RemoveServicePayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveServicesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "services":
-		return ec.fieldContext_RemoveServicesPayload_services(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveServicesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveServicesPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RemoveVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_RemoveVolumePayload_volume(ctx, field)
-	case "revision":
-		return ec.fieldContext_RemoveVolumePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RemoveVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RenewCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "certificate":
-		return ec.fieldContext_RenewCertificatePayload_certificate(ctx, field)
-	case "ca":
-		return ec.fieldContext_RenewCertificatePayload_ca(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RenewCertificatePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RenewHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "certificate":
-		return ec.fieldContext_RenewHostCertificatePayload_certificate(ctx, field)
-	case "revision":
-		return ec.fieldContext_RenewHostCertificatePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RenewHostCertificatePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Replica(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "appId":
-		return ec.fieldContext_Replica_appId(ctx, field)
-	case "release":
-		return ec.fieldContext_Replica_release(ctx, field)
-	case "number":
-		return ec.fieldContext_Replica_number(ctx, field)
-	case "serving":
-		return ec.fieldContext_Replica_serving(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Replica", field.Name)
-}
-
-func (ec *executionContext) childFields_ReportCheckPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_ReportCheckPayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_ReportCheckPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReportCheckPayload", field.Name)
+func childFields_OperationKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type OperationKind does not have child fields")
 }
 
-func (ec *executionContext) childFields_ReportDirectoryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "revision":
-		return ec.fieldContext_ReportDirectoryPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReportDirectoryPayload", field.Name)
+func childFields_PathKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type PathKind does not have child fields")
 }
 
-func (ec *executionContext) childFields_ReportIngressPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "revision":
-		return ec.fieldContext_ReportIngressPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReportIngressPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "remove":
-		return ec.fieldContext_ReportInstancesPayload_remove(ctx, field)
-	case "revision":
-		return ec.fieldContext_ReportInstancesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReportInstancesPayload", field.Name)
+func childFields_PlacementAction(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type PlacementAction does not have child fields")
 }
 
-func (ec *executionContext) childFields_ReportPathsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "accepted":
-		return ec.fieldContext_ReportPathsPayload_accepted(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ReportPathsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RequestHistory(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "step":
-		return ec.fieldContext_RequestHistory_step(ctx, field)
-	case "points":
-		return ec.fieldContext_RequestHistory_points(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RequestHistory", field.Name)
-}
-
-func (ec *executionContext) childFields_RequestPoint(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_RequestPoint_at(ctx, field)
-	case "count":
-		return ec.fieldContext_RequestPoint_count(ctx, field)
-	case "serverErrors":
-		return ec.fieldContext_RequestPoint_serverErrors(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RequestPoint", field.Name)
-}
-
-func (ec *executionContext) childFields_RequestStats(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "count":
-		return ec.fieldContext_RequestStats_count(ctx, field)
-	case "clientErrors":
-		return ec.fieldContext_RequestStats_clientErrors(ctx, field)
-	case "serverErrors":
-		return ec.fieldContext_RequestStats_serverErrors(ctx, field)
-	case "medianMs":
-		return ec.fieldContext_RequestStats_medianMs(ctx, field)
-	case "p99Ms":
-		return ec.fieldContext_RequestStats_p99Ms(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RequestStats", field.Name)
-}
-
-func (ec *executionContext) childFields_Reservation(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cpuPercent":
-		return ec.fieldContext_Reservation_cpuPercent(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Reservation_memoryMb(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Reservation", field.Name)
-}
-
-func (ec *executionContext) childFields_ResponseTimePoint(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_ResponseTimePoint_at(ctx, field)
-	case "milliseconds":
-		return ec.fieldContext_ResponseTimePoint_milliseconds(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ResponseTimePoint", field.Name)
-}
-
-func (ec *executionContext) childFields_ResponseTimes(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "check":
-		return ec.fieldContext_ResponseTimes_check(ctx, field)
-	case "step":
-		return ec.fieldContext_ResponseTimes_step(ctx, field)
-	case "points":
-		return ec.fieldContext_ResponseTimes_points(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ResponseTimes", field.Name)
-}
-
-func (ec *executionContext) childFields_RestartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_RestartAppPayload_app(ctx, field)
-	case "release":
-		return ec.fieldContext_RestartAppPayload_release(ctx, field)
-	case "changes":
-		return ec.fieldContext_RestartAppPayload_changes(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestartAppPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestartAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RestartInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_RestartInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestartInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestartInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RestartPolicy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "when":
-		return ec.fieldContext_RestartPolicy_when(ctx, field)
-	case "backoff":
-		return ec.fieldContext_RestartPolicy_backoff(ctx, field)
-	case "longest":
-		return ec.fieldContext_RestartPolicy_longest(ctx, field)
-	case "attempts":
-		return ec.fieldContext_RestartPolicy_attempts(ctx, field)
-	case "window":
-		return ec.fieldContext_RestartPolicy_window(ctx, field)
-	case "onCheck":
-		return ec.fieldContext_RestartPolicy_onCheck(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestartPolicy", field.Name)
-}
-
-func (ec *executionContext) childFields_RestartProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "apps":
-		return ec.fieldContext_RestartProjectPayload_apps(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestartProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestartProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RestartServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_RestartServicePayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestartServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestartServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RestoreInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_RestoreInstancePayload_job(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RestoreInstancePayload_warnings(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestoreInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestoreInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RestoreVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_RestoreVolumePayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_RestoreVolumePayload_revision(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RestoreVolumePayload_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RestoreVolumePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ResumeRolloutPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_ResumeRolloutPayload_app(ctx, field)
-	case "revision":
-		return ec.fieldContext_ResumeRolloutPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ResumeRolloutPayload", field.Name)
+func childFields_PortProtocol(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type PortProtocol does not have child fields")
 }
 
-func (ec *executionContext) childFields_RetryRecoveryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "revision":
-		return ec.fieldContext_RetryRecoveryPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RetryRecoveryPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RevealVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "key":
-		return ec.fieldContext_RevealVolumeBackupKeyPayload_key(ctx, field)
-	case "revision":
-		return ec.fieldContext_RevealVolumeBackupKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RevealVolumeBackupKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RevokeAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "accessKey":
-		return ec.fieldContext_RevokeAccessKeyPayload_accessKey(ctx, field)
-	case "revision":
-		return ec.fieldContext_RevokeAccessKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RevokeAccessKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RevokeJoinTokenPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "joinToken":
-		return ec.fieldContext_RevokeJoinTokenPayload_joinToken(ctx, field)
-	case "revision":
-		return ec.fieldContext_RevokeJoinTokenPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RevokeJoinTokenPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RollbackAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_RollbackAppPayload_app(ctx, field)
-	case "release":
-		return ec.fieldContext_RollbackAppPayload_release(ctx, field)
-	case "changes":
-		return ec.fieldContext_RollbackAppPayload_changes(ctx, field)
-	case "revision":
-		return ec.fieldContext_RollbackAppPayload_revision(ctx, field)
-	case "volumes":
-		return ec.fieldContext_RollbackAppPayload_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_RollbackAppPayload_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RollbackAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RollbackProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "plan":
-		return ec.fieldContext_RollbackProjectPayload_plan(ctx, field)
-	case "revision":
-		return ec.fieldContext_RollbackProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RollbackProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Rollout(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "surge":
-		return ec.fieldContext_Rollout_surge(ctx, field)
-	case "unavailable":
-		return ec.fieldContext_Rollout_unavailable(ctx, field)
-	case "deadline":
-		return ec.fieldContext_Rollout_deadline(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Rollout", field.Name)
-}
-
-func (ec *executionContext) childFields_RotateAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "accessKey":
-		return ec.fieldContext_RotateAccessKeyPayload_accessKey(ctx, field)
-	case "text":
-		return ec.fieldContext_RotateAccessKeyPayload_text(ctx, field)
-	case "revision":
-		return ec.fieldContext_RotateAccessKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RotateAccessKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RotateCertificateAuthorityPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "certificateAuthorities":
-		return ec.fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(ctx, field)
-	case "revision":
-		return ec.fieldContext_RotateCertificateAuthorityPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RotateCertificateAuthorityPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_RunJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "run":
-		return ec.fieldContext_RunJobPayload_run(ctx, field)
-	case "revision":
-		return ec.fieldContext_RunJobPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type RunJobPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Runtime(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "stopGrace":
-		return ec.fieldContext_Runtime_stopGrace(ctx, field)
-	case "init":
-		return ec.fieldContext_Runtime_init(ctx, field)
-	case "readOnly":
-		return ec.fieldContext_Runtime_readOnly(ctx, field)
-	case "tmpfs":
-		return ec.fieldContext_Runtime_tmpfs(ctx, field)
-	case "shmSizeMb":
-		return ec.fieldContext_Runtime_shmSizeMb(ctx, field)
-	case "devices":
-		return ec.fieldContext_Runtime_devices(ctx, field)
-	case "capDrop":
-		return ec.fieldContext_Runtime_capDrop(ctx, field)
-	case "noNewPrivileges":
-		return ec.fieldContext_Runtime_noNewPrivileges(ctx, field)
-	case "groupAdd":
-		return ec.fieldContext_Runtime_groupAdd(ctx, field)
-	case "pidsLimit":
-		return ec.fieldContext_Runtime_pidsLimit(ctx, field)
-	case "ulimits":
-		return ec.fieldContext_Runtime_ulimits(ctx, field)
-	case "sysctls":
-		return ec.fieldContext_Runtime_sysctls(ctx, field)
-	case "tty":
-		return ec.fieldContext_Runtime_tty(ctx, field)
-	case "hostname":
-		return ec.fieldContext_Runtime_hostname(ctx, field)
-	case "extraHosts":
-		return ec.fieldContext_Runtime_extraHosts(ctx, field)
-	case "dns":
-		return ec.fieldContext_Runtime_dns(ctx, field)
-	case "dnsSearch":
-		return ec.fieldContext_Runtime_dnsSearch(ctx, field)
-	case "dnsOptions":
-		return ec.fieldContext_Runtime_dnsOptions(ctx, field)
-	case "ports":
-		return ec.fieldContext_Runtime_ports(ctx, field)
-	case "postStart":
-		return ec.fieldContext_Runtime_postStart(ctx, field)
-	case "preStop":
-		return ec.fieldContext_Runtime_preStop(ctx, field)
-	case "unsetEnv":
-		return ec.fieldContext_Runtime_unsetEnv(ctx, field)
-	case "userNamespace":
-		return ec.fieldContext_Runtime_userNamespace(ctx, field)
-	case "aliases":
-		return ec.fieldContext_Runtime_aliases(ctx, field)
-	case "networks":
-		return ec.fieldContext_Runtime_networks(ctx, field)
-	case "internal":
-		return ec.fieldContext_Runtime_internal(ctx, field)
-	case "secrets":
-		return ec.fieldContext_Runtime_secrets(ctx, field)
-	case "namedSecrets":
-		return ec.fieldContext_Runtime_namedSecrets(ctx, field)
-	case "secretEnv":
-		return ec.fieldContext_Runtime_secretEnv(ctx, field)
-	case "mountFiles":
-		return ec.fieldContext_Runtime_mountFiles(ctx, field)
-	case "volumeFills":
-		return ec.fieldContext_Runtime_volumeFills(ctx, field)
-	case "refreshVolumes":
-		return ec.fieldContext_Runtime_refreshVolumes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Runtime", field.Name)
-}
-
-func (ec *executionContext) childFields_ScaleAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_ScaleAppPayload_app(ctx, field)
-	case "revision":
-		return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
-	case "volumes":
-		return ec.fieldContext_ScaleAppPayload_volumes(ctx, field)
-	case "warnings":
-		return ec.fieldContext_ScaleAppPayload_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ScaleAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ScanVolumeBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_ScanVolumeBackupsPayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_ScanVolumeBackupsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ScanVolumeBackupsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_ScheduleVolumeBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "record":
-		return ec.fieldContext_ScheduleVolumeBackupsPayload_record(ctx, field)
-	case "revision":
-		return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ScheduleVolumeBackupsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Secret(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Secret_id(ctx, field)
-	case "project":
-		return ec.fieldContext_Secret_project(ctx, field)
-	case "name":
-		return ec.fieldContext_Secret_name(ctx, field)
-	case "version":
-		return ec.fieldContext_Secret_version(ctx, field)
-	case "updatedAt":
-		return ec.fieldContext_Secret_updatedAt(ctx, field)
-	case "updatedBy":
-		return ec.fieldContext_Secret_updatedBy(ctx, field)
-	case "users":
-		return ec.fieldContext_Secret_users(ctx, field)
-	case "outdated":
-		return ec.fieldContext_Secret_outdated(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Secret_inProject(ctx, field)
-	case "usedByApps":
-		return ec.fieldContext_Secret_usedByApps(ctx, field)
-	case "usedByJobs":
-		return ec.fieldContext_Secret_usedByJobs(ctx, field)
-	case "changes":
-		return ec.fieldContext_Secret_changes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Secret", field.Name)
-}
-
-func (ec *executionContext) childFields_SecretChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_SecretChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_SecretChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_SecretChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_SecretChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_SecretChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_SecretChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_SecretChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_SecretChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_SecretChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_SecretChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_SecretChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_SecretChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_SecretChange_left(ctx, field)
-	case "secret":
-		return ec.fieldContext_SecretChange_secret(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SecretChange", field.Name)
-}
-
-func (ec *executionContext) childFields_SecretConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_SecretConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_SecretConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_SecretConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_SecretConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SecretConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_SecretEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_SecretEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_SecretEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SecretEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_SecretMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "path":
-		return ec.fieldContext_SecretMount_path(ctx, field)
-	case "id":
-		return ec.fieldContext_SecretMount_id(ctx, field)
-	case "uid":
-		return ec.fieldContext_SecretMount_uid(ctx, field)
-	case "gid":
-		return ec.fieldContext_SecretMount_gid(ctx, field)
-	case "mode":
-		return ec.fieldContext_SecretMount_mode(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SecretMount", field.Name)
-}
-
-func (ec *executionContext) childFields_SecretVariable(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "variable":
-		return ec.fieldContext_SecretVariable_variable(ctx, field)
-	case "name":
-		return ec.fieldContext_SecretVariable_name(ctx, field)
-	case "id":
-		return ec.fieldContext_SecretVariable_id(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SecretVariable", field.Name)
-}
-
-func (ec *executionContext) childFields_Server(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_Server_name(ctx, field)
-	case "address":
-		return ec.fieldContext_Server_address(ctx, field)
-	case "role":
-		return ec.fieldContext_Server_role(ctx, field)
-	case "status":
-		return ec.fieldContext_Server_status(ctx, field)
-	case "votes":
-		return ec.fieldContext_Server_votes(ctx, field)
-	case "version":
-		return ec.fieldContext_Server_version(ctx, field)
-	case "lastContact":
-		return ec.fieldContext_Server_lastContact(ctx, field)
-	case "problems":
-		return ec.fieldContext_Server_problems(ctx, field)
-	case "upgradeNext":
-		return ec.fieldContext_Server_upgradeNext(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Server", field.Name)
-}
-
-func (ec *executionContext) childFields_ServerInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "version":
-		return ec.fieldContext_ServerInfo_version(ctx, field)
-	case "clusterUid":
-		return ec.fieldContext_ServerInfo_clusterUid(ctx, field)
-	case "clusterShortId":
-		return ec.fieldContext_ServerInfo_clusterShortId(ctx, field)
-	case "epoch":
-		return ec.fieldContext_ServerInfo_epoch(ctx, field)
-	case "revision":
-		return ec.fieldContext_ServerInfo_revision(ctx, field)
-	case "cursor":
-		return ec.fieldContext_ServerInfo_cursor(ctx, field)
-	case "oldestRevision":
-		return ec.fieldContext_ServerInfo_oldestRevision(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_ServerInfo_startedAt(ctx, field)
-	case "heartbeatInterval":
-		return ec.fieldContext_ServerInfo_heartbeatInterval(ctx, field)
-	case "unhealthyAfter":
-		return ec.fieldContext_ServerInfo_unhealthyAfter(ctx, field)
-	case "pruneAfter":
-		return ec.fieldContext_ServerInfo_pruneAfter(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServerInfo", field.Name)
-}
-
-func (ec *executionContext) childFields_Service(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_Service_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Service_name(ctx, field)
-	case "address":
-		return ec.fieldContext_Service_address(ctx, field)
-	case "port":
-		return ec.fieldContext_Service_port(ctx, field)
-	case "status":
-		return ec.fieldContext_Service_status(ctx, field)
-	case "severity":
-		return ec.fieldContext_Service_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_Service_reason(ctx, field)
-	case "why":
-		return ec.fieldContext_Service_why(ctx, field)
-	case "labels":
-		return ec.fieldContext_Service_labels(ctx, field)
-	case "instance":
-		return ec.fieldContext_Service_instance(ctx, field)
-	case "instanceId":
-		return ec.fieldContext_Service_instanceId(ctx, field)
-	case "node":
-		return ec.fieldContext_Service_node(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_Service_nodeId(ctx, field)
-	case "checks":
-		return ec.fieldContext_Service_checks(ctx, field)
-	case "checkResults":
-		return ec.fieldContext_Service_checkResults(ctx, field)
-	case "health":
-		return ec.fieldContext_Service_health(ctx, field)
-	case "reportedHealth":
-		return ec.fieldContext_Service_reportedHealth(ctx, field)
-	case "unconfirmedChecks":
-		return ec.fieldContext_Service_unconfirmedChecks(ctx, field)
-	case "responseTimes":
-		return ec.fieldContext_Service_responseTimes(ctx, field)
-	case "removeAfter":
-		return ec.fieldContext_Service_removeAfter(ctx, field)
-	case "group":
-		return ec.fieldContext_Service_group(ctx, field)
-	case "entries":
-		return ec.fieldContext_Service_entries(ctx, field)
-	case "noEntryBecause":
-		return ec.fieldContext_Service_noEntryBecause(ctx, field)
-	case "maintenance":
-		return ec.fieldContext_Service_maintenance(ctx, field)
-	case "registerWhenStable":
-		return ec.fieldContext_Service_registerWhenStable(ctx, field)
-	case "hasDefaultEntries":
-		return ec.fieldContext_Service_hasDefaultEntries(ctx, field)
-	case "stableFor":
-		return ec.fieldContext_Service_stableFor(ctx, field)
-	case "requireReachable":
-		return ec.fieldContext_Service_requireReachable(ctx, field)
-	case "drainFor":
-		return ec.fieldContext_Service_drainFor(ctx, field)
-	case "withheld":
-		return ec.fieldContext_Service_withheld(ctx, field)
-	case "registrationProblems":
-		return ec.fieldContext_Service_registrationProblems(ctx, field)
-	case "ports":
-		return ec.fieldContext_Service_ports(ctx, field)
-	case "announced":
-		return ec.fieldContext_Service_announced(ctx, field)
-	case "registeredByNode":
-		return ec.fieldContext_Service_registeredByNode(ctx, field)
-	case "ownsInstance":
-		return ec.fieldContext_Service_ownsInstance(ctx, field)
-	case "deployUrl":
-		return ec.fieldContext_Service_deployUrl(ctx, field)
-	case "sha256":
-		return ec.fieldContext_Service_sha256(ctx, field)
-	case "command":
-		return ec.fieldContext_Service_command(ctx, field)
-	case "envNames":
-		return ec.fieldContext_Service_envNames(ctx, field)
-	case "user":
-		return ec.fieldContext_Service_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_Service_dir(ctx, field)
-	case "restart":
-		return ec.fieldContext_Service_restart(ctx, field)
-	case "stopSignal":
-		return ec.fieldContext_Service_stopSignal(ctx, field)
-	case "runtime":
-		return ec.fieldContext_Service_runtime(ctx, field)
-	case "settingsVersion":
-		return ec.fieldContext_Service_settingsVersion(ctx, field)
-	case "desired":
-		return ec.fieldContext_Service_desired(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_Service_statusReason(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_Service_reasonCode(ctx, field)
-	case "warnings":
-		return ec.fieldContext_Service_warnings(ctx, field)
-	case "drainUntil":
-		return ec.fieldContext_Service_drainUntil(ctx, field)
-	case "generation":
-		return ec.fieldContext_Service_generation(ctx, field)
-	case "restarts":
-		return ec.fieldContext_Service_restarts(ctx, field)
-	case "pid":
-		return ec.fieldContext_Service_pid(ctx, field)
-	case "exitCode":
-		return ec.fieldContext_Service_exitCode(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_Service_createdAt(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_Service_startedAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_Service_endedAt(ctx, field)
-	case "removedAt":
-		return ec.fieldContext_Service_removedAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_Service_revision(ctx, field)
-	case "changes":
-		return ec.fieldContext_Service_changes(ctx, field)
-	case "replica":
-		return ec.fieldContext_Service_replica(ctx, field)
-	case "ofApp":
-		return ec.fieldContext_Service_ofApp(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Service_inProject(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Service", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceAssignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_ServiceAssignment_id(ctx, field)
-	case "generation":
-		return ec.fieldContext_ServiceAssignment_generation(ctx, field)
-	case "name":
-		return ec.fieldContext_ServiceAssignment_name(ctx, field)
-	case "desired":
-		return ec.fieldContext_ServiceAssignment_desired(ctx, field)
-	case "ended":
-		return ec.fieldContext_ServiceAssignment_ended(ctx, field)
-	case "announced":
-		return ec.fieldContext_ServiceAssignment_announced(ctx, field)
-	case "deployUrl":
-		return ec.fieldContext_ServiceAssignment_deployUrl(ctx, field)
-	case "sha256":
-		return ec.fieldContext_ServiceAssignment_sha256(ctx, field)
-	case "command":
-		return ec.fieldContext_ServiceAssignment_command(ctx, field)
-	case "env":
-		return ec.fieldContext_ServiceAssignment_env(ctx, field)
-	case "user":
-		return ec.fieldContext_ServiceAssignment_user(ctx, field)
-	case "dir":
-		return ec.fieldContext_ServiceAssignment_dir(ctx, field)
-	case "port":
-		return ec.fieldContext_ServiceAssignment_port(ctx, field)
-	case "publish":
-		return ec.fieldContext_ServiceAssignment_publish(ctx, field)
-	case "checks":
-		return ec.fieldContext_ServiceAssignment_checks(ctx, field)
-	case "restart":
-		return ec.fieldContext_ServiceAssignment_restart(ctx, field)
-	case "drain":
-		return ec.fieldContext_ServiceAssignment_drain(ctx, field)
-	case "missingEnv":
-		return ec.fieldContext_ServiceAssignment_missingEnv(ctx, field)
-	case "record":
-		return ec.fieldContext_ServiceAssignment_record(ctx, field)
-	case "stopSignal":
-		return ec.fieldContext_ServiceAssignment_stopSignal(ctx, field)
-	case "runtime":
-		return ec.fieldContext_ServiceAssignment_runtime(ctx, field)
-	case "sharedPort":
-		return ec.fieldContext_ServiceAssignment_sharedPort(ctx, field)
-	case "standby":
-		return ec.fieldContext_ServiceAssignment_standby(ctx, field)
-	case "appLog":
-		return ec.fieldContext_ServiceAssignment_appLog(ctx, field)
-	case "logPath":
-		return ec.fieldContext_ServiceAssignment_logPath(ctx, field)
-	case "release":
-		return ec.fieldContext_ServiceAssignment_release(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceAssignment", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "type":
-		return ec.fieldContext_ServiceChange_type(ctx, field)
-	case "cursor":
-		return ec.fieldContext_ServiceChange_cursor(ctx, field)
-	case "revision":
-		return ec.fieldContext_ServiceChange_revision(ctx, field)
-	case "at":
-		return ec.fieldContext_ServiceChange_at(ctx, field)
-	case "kind":
-		return ec.fieldContext_ServiceChange_kind(ctx, field)
-	case "objectId":
-		return ec.fieldContext_ServiceChange_objectId(ctx, field)
-	case "reason":
-		return ec.fieldContext_ServiceChange_reason(ctx, field)
-	case "actor":
-		return ec.fieldContext_ServiceChange_actor(ctx, field)
-	case "actorKey":
-		return ec.fieldContext_ServiceChange_actorKey(ctx, field)
-	case "actorAddr":
-		return ec.fieldContext_ServiceChange_actorAddr(ctx, field)
-	case "previousStatus":
-		return ec.fieldContext_ServiceChange_previousStatus(ctx, field)
-	case "status":
-		return ec.fieldContext_ServiceChange_status(ctx, field)
-	case "left":
-		return ec.fieldContext_ServiceChange_left(ctx, field)
-	case "service":
-		return ec.fieldContext_ServiceChange_service(ctx, field)
-	case "derived":
-		return ec.fieldContext_ServiceChange_derived(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceChange", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_ServiceConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ServiceConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_ServiceConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_ServiceConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_ServiceEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_ServiceEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceGroup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_ServiceGroup_id(ctx, field)
-	case "kind":
-		return ec.fieldContext_ServiceGroup_kind(ctx, field)
-	case "project":
-		return ec.fieldContext_ServiceGroup_project(ctx, field)
-	case "name":
-		return ec.fieldContext_ServiceGroup_name(ctx, field)
-	case "severity":
-		return ec.fieldContext_ServiceGroup_severity(ctx, field)
-	case "reason":
-		return ec.fieldContext_ServiceGroup_reason(ctx, field)
-	case "counts":
-		return ec.fieldContext_ServiceGroup_counts(ctx, field)
-	case "removed":
-		return ec.fieldContext_ServiceGroup_removed(ctx, field)
-	case "services":
-		return ec.fieldContext_ServiceGroup_services(ctx, field)
-	case "uptime":
-		return ec.fieldContext_ServiceGroup_uptime(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceGroup", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceGroupConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_ServiceGroupConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_ServiceGroupConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_ServiceGroupConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_ServiceGroupConnection_totalCount(ctx, field)
-	case "counts":
-		return ec.fieldContext_ServiceGroupConnection_counts(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceGroupConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_ServiceGroupEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_ServiceGroupEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_ServiceGroupEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServiceGroupEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_ServicePlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "services":
-		return ec.fieldContext_ServicePlan_services(ctx, field)
-	case "warnings":
-		return ec.fieldContext_ServicePlan_warnings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type ServicePlan", field.Name)
-}
-
-func (ec *executionContext) childFields_SetConsoleHostPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "host":
-		return ec.fieldContext_SetConsoleHostPayload_host(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetConsoleHostPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetConsoleHostPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetForwardingPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "forwarding":
-		return ec.fieldContext_SetForwardingPayload_forwarding(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetForwardingPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetForwardingPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetMaintenancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "services":
-		return ec.fieldContext_SetMaintenancePayload_services(ctx, field)
-	case "maintenances":
-		return ec.fieldContext_SetMaintenancePayload_maintenances(ctx, field)
-	case "remaining":
-		return ec.fieldContext_SetMaintenancePayload_remaining(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetMaintenancePayload_revision(ctx, field)
-	case "skipped":
-		return ec.fieldContext_SetMaintenancePayload_skipped(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetMaintenancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetProjectVariablesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "changed":
-		return ec.fieldContext_SetProjectVariablesPayload_changed(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetProjectVariablesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetProjectVariablesPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetSecretPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "secret":
-		return ec.fieldContext_SetSecretPayload_secret(ctx, field)
-	case "changed":
-		return ec.fieldContext_SetSecretPayload_changed(ctx, field)
-	case "apps":
-		return ec.fieldContext_SetSecretPayload_apps(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetSecretPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetSecretPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetUpBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "key":
-		return ec.fieldContext_SetUpBackupsPayload_key(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetUpBackupsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetUpBackupsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "key":
-		return ec.fieldContext_SetVolumeBackupKeyPayload_key(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetVolumeBackupKeyPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetVolumeBackupKeyPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SetVolumeBackupTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "target":
-		return ec.fieldContext_SetVolumeBackupTargetPayload_target(ctx, field)
-	case "revision":
-		return ec.fieldContext_SetVolumeBackupTargetPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SetVolumeBackupTargetPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_SeverityCounts(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "total":
-		return ec.fieldContext_SeverityCounts_total(ctx, field)
-	case "ok":
-		return ec.fieldContext_SeverityCounts_ok(ctx, field)
-	case "idle":
-		return ec.fieldContext_SeverityCounts_idle(ctx, field)
-	case "busy":
-		return ec.fieldContext_SeverityCounts_busy(ctx, field)
-	case "warning":
-		return ec.fieldContext_SeverityCounts_warning(ctx, field)
-	case "critical":
-		return ec.fieldContext_SeverityCounts_critical(ctx, field)
-	case "unchecked":
-		return ec.fieldContext_SeverityCounts_unchecked(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SeverityCounts", field.Name)
-}
-
-func (ec *executionContext) childFields_SilenceAlertsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "silence":
-		return ec.fieldContext_SilenceAlertsPayload_silence(ctx, field)
-	case "revision":
-		return ec.fieldContext_SilenceAlertsPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type SilenceAlertsPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_StartAppPayload_app(ctx, field)
-	case "revision":
-		return ec.fieldContext_StartAppPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StartAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StartBackup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "status":
-		return ec.fieldContext_StartBackup_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_StartBackup_statusReason(ctx, field)
-	case "backups":
-		return ec.fieldContext_StartBackup_backups(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_StartBackup_expiresAt(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StartBackup", field.Name)
-}
-
-func (ec *executionContext) childFields_StartInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_StartInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_StartInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StartInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StartProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "apps":
-		return ec.fieldContext_StartProjectPayload_apps(ctx, field)
-	case "revision":
-		return ec.fieldContext_StartProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StartProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StartServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_StartServicePayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_StartServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StartServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_State(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_State_cursor(ctx, field)
-	case "at":
-		return ec.fieldContext_State_at(ctx, field)
-	case "node":
-		return ec.fieldContext_State_node(ctx, field)
-	case "nodes":
-		return ec.fieldContext_State_nodes(ctx, field)
-	case "instance":
-		return ec.fieldContext_State_instance(ctx, field)
-	case "instances":
-		return ec.fieldContext_State_instances(ctx, field)
-	case "service":
-		return ec.fieldContext_State_service(ctx, field)
-	case "services":
-		return ec.fieldContext_State_services(ctx, field)
-	case "app":
-		return ec.fieldContext_State_app(ctx, field)
-	case "apps":
-		return ec.fieldContext_State_apps(ctx, field)
-	case "volumes":
-		return ec.fieldContext_State_volumes(ctx, field)
-	case "volumeRecords":
-		return ec.fieldContext_State_volumeRecords(ctx, field)
-	case "volumeJobs":
-		return ec.fieldContext_State_volumeJobs(ctx, field)
-	case "why":
-		return ec.fieldContext_State_why(ctx, field)
-	case "usageHistory":
-		return ec.fieldContext_State_usageHistory(ctx, field)
-	case "projects":
-		return ec.fieldContext_State_projects(ctx, field)
-	case "jobs":
-		return ec.fieldContext_State_jobs(ctx, field)
-	case "hosts":
-		return ec.fieldContext_State_hosts(ctx, field)
-	case "secrets":
-		return ec.fieldContext_State_secrets(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type State", field.Name)
-}
-
-func (ec *executionContext) childFields_StatusCount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "status":
-		return ec.fieldContext_StatusCount_status(ctx, field)
-	case "count":
-		return ec.fieldContext_StatusCount_count(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StatusCount", field.Name)
-}
-
-func (ec *executionContext) childFields_StopAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "app":
-		return ec.fieldContext_StopAppPayload_app(ctx, field)
-	case "revision":
-		return ec.fieldContext_StopAppPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StopAppPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StopInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_StopInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_StopInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StopInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StopProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "apps":
-		return ec.fieldContext_StopProjectPayload_apps(ctx, field)
-	case "revision":
-		return ec.fieldContext_StopProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StopProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_StopServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_StopServicePayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_StopServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type StopServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Summary(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_Summary_kind(ctx, field)
-	case "id":
-		return ec.fieldContext_Summary_id(ctx, field)
-	case "name":
-		return ec.fieldContext_Summary_name(ctx, field)
-	case "state":
-		return ec.fieldContext_Summary_state(ctx, field)
-	case "severity":
-		return ec.fieldContext_Summary_severity(ctx, field)
-	case "stale":
-		return ec.fieldContext_Summary_stale(ctx, field)
-	case "reason":
-		return ec.fieldContext_Summary_reason(ctx, field)
-	case "nodeId":
-		return ec.fieldContext_Summary_nodeId(ctx, field)
-	case "nodeUid":
-		return ec.fieldContext_Summary_nodeUid(ctx, field)
-	case "instanceId":
-		return ec.fieldContext_Summary_instanceId(ctx, field)
-	case "image":
-		return ec.fieldContext_Summary_image(ctx, field)
-	case "address":
-		return ec.fieldContext_Summary_address(ctx, field)
-	case "count":
-		return ec.fieldContext_Summary_count(ctx, field)
-	case "cpuPercent":
-		return ec.fieldContext_Summary_cpuPercent(ctx, field)
-	case "cpuCapacity":
-		return ec.fieldContext_Summary_cpuCapacity(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Summary_memoryMb(ctx, field)
-	case "memoryCapacityMb":
-		return ec.fieldContext_Summary_memoryCapacityMb(ctx, field)
-	case "audience":
-		return ec.fieldContext_Summary_audience(ctx, field)
-	case "unchecked":
-		return ec.fieldContext_Summary_unchecked(ctx, field)
-	case "appId":
-		return ec.fieldContext_Summary_appId(ctx, field)
-	case "release":
-		return ec.fieldContext_Summary_release(ctx, field)
-	case "ready":
-		return ec.fieldContext_Summary_ready(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Summary", field.Name)
-}
-
-func (ec *executionContext) childFields_TagUpdate(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "tags":
-		return ec.fieldContext_TagUpdate_tags(ctx, field)
-	case "outcome":
-		return ec.fieldContext_TagUpdate_outcome(ctx, field)
-	case "reason":
-		return ec.fieldContext_TagUpdate_reason(ctx, field)
-	case "rehearsalId":
-		return ec.fieldContext_TagUpdate_rehearsalId(ctx, field)
-	case "version":
-		return ec.fieldContext_TagUpdate_version(ctx, field)
-	case "at":
-		return ec.fieldContext_TagUpdate_at(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TagUpdate", field.Name)
-}
-
-func (ec *executionContext) childFields_TerminateInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_TerminateInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_TerminateInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_TerminateInstancesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instances":
-		return ec.fieldContext_TerminateInstancesPayload_instances(ctx, field)
-	case "revision":
-		return ec.fieldContext_TerminateInstancesPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancesPayload", field.Name)
+func childFields_ProgressUnit(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ProgressUnit does not have child fields")
 }
 
-func (ec *executionContext) childFields_TestAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "problem":
-		return ec.fieldContext_TestAlertTargetPayload_problem(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TestAlertTargetPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_TimelineConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_TimelineConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_TimelineConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_TimelineConnection_pageInfo(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TimelineConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_TimelineEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_TimelineEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_TimelineEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TimelineEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_TimelineEntry(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_TimelineEntry_at(ctx, field)
-	case "change":
-		return ec.fieldContext_TimelineEntry_change(ctx, field)
-	case "audit":
-		return ec.fieldContext_TimelineEntry_audit(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TimelineEntry", field.Name)
-}
-
-func (ec *executionContext) childFields_TokenUse(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "nodeId":
-		return ec.fieldContext_TokenUse_nodeId(ctx, field)
-	case "key":
-		return ec.fieldContext_TokenUse_key(ctx, field)
-	case "at":
-		return ec.fieldContext_TokenUse_at(ctx, field)
-	case "addr":
-		return ec.fieldContext_TokenUse_addr(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type TokenUse", field.Name)
-}
-
-func (ec *executionContext) childFields_UncordonNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "node":
-		return ec.fieldContext_UncordonNodePayload_node(ctx, field)
-	case "revision":
-		return ec.fieldContext_UncordonNodePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UncordonNodePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_UndoPoint(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_UndoPoint_id(ctx, field)
-	case "version":
-		return ec.fieldContext_UndoPoint_version(ctx, field)
-	case "before":
-		return ec.fieldContext_UndoPoint_before(ctx, field)
-	case "oneOffImage":
-		return ec.fieldContext_UndoPoint_oneOffImage(ctx, field)
-	case "status":
-		return ec.fieldContext_UndoPoint_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_UndoPoint_statusReason(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_UndoPoint_dataAt(ctx, field)
-	case "expiresAt":
-		return ec.fieldContext_UndoPoint_expiresAt(ctx, field)
-	case "retry":
-		return ec.fieldContext_UndoPoint_retry(ctx, field)
-	case "undone":
-		return ec.fieldContext_UndoPoint_undone(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UndoPoint", field.Name)
-}
-
-func (ec *executionContext) childFields_UndoVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_UndoVolume_name(ctx, field)
-	case "backup":
-		return ec.fieldContext_UndoVolume_backup(ctx, field)
-	case "restored":
-		return ec.fieldContext_UndoVolume_restored(ctx, field)
-	case "keptAs":
-		return ec.fieldContext_UndoVolume_keptAs(ctx, field)
-	case "reason":
-		return ec.fieldContext_UndoVolume_reason(ctx, field)
-	case "undecided":
-		return ec.fieldContext_UndoVolume_undecided(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UndoVolume", field.Name)
-}
-
-func (ec *executionContext) childFields_UnfollowProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "following":
-		return ec.fieldContext_UnfollowProjectPayload_following(ctx, field)
-	case "revision":
-		return ec.fieldContext_UnfollowProjectPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UnfollowProjectPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_UpdateInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "instance":
-		return ec.fieldContext_UpdateInstancePayload_instance(ctx, field)
-	case "revision":
-		return ec.fieldContext_UpdateInstancePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UpdateInstancePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_UpdateServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "service":
-		return ec.fieldContext_UpdateServicePayload_service(ctx, field)
-	case "revision":
-		return ec.fieldContext_UpdateServicePayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UpdateServicePayload", field.Name)
-}
-
-func (ec *executionContext) childFields_Uptime(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "since":
-		return ec.fieldContext_Uptime_since(ctx, field)
-	case "percent":
-		return ec.fieldContext_Uptime_percent(ctx, field)
-	case "up":
-		return ec.fieldContext_Uptime_up(ctx, field)
-	case "down":
-		return ec.fieldContext_Uptime_down(ctx, field)
-	case "idle":
-		return ec.fieldContext_Uptime_idle(ctx, field)
-	case "unobserved":
-		return ec.fieldContext_Uptime_unobserved(ctx, field)
-	case "unregistered":
-		return ec.fieldContext_Uptime_unregistered(ctx, field)
-	case "outageCount":
-		return ec.fieldContext_Uptime_outageCount(ctx, field)
-	case "days":
-		return ec.fieldContext_Uptime_days(ctx, field)
-	case "outages":
-		return ec.fieldContext_Uptime_outages(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Uptime", field.Name)
-}
-
-func (ec *executionContext) childFields_UptimeDay(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "date":
-		return ec.fieldContext_UptimeDay_date(ctx, field)
-	case "severity":
-		return ec.fieldContext_UptimeDay_severity(ctx, field)
-	case "percent":
-		return ec.fieldContext_UptimeDay_percent(ctx, field)
-	case "up":
-		return ec.fieldContext_UptimeDay_up(ctx, field)
-	case "down":
-		return ec.fieldContext_UptimeDay_down(ctx, field)
-	case "idle":
-		return ec.fieldContext_UptimeDay_idle(ctx, field)
-	case "unobserved":
-		return ec.fieldContext_UptimeDay_unobserved(ctx, field)
-	case "unregistered":
-		return ec.fieldContext_UptimeDay_unregistered(ctx, field)
-	case "outageCount":
-		return ec.fieldContext_UptimeDay_outageCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UptimeDay", field.Name)
-}
-
-func (ec *executionContext) childFields_Usage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cpuPercent":
-		return ec.fieldContext_Usage_cpuPercent(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_Usage_memoryMb(ctx, field)
-	case "memoryPeakMb":
-		return ec.fieldContext_Usage_memoryPeakMb(ctx, field)
-	case "diskMb":
-		return ec.fieldContext_Usage_diskMb(ctx, field)
-	case "diskAt":
-		return ec.fieldContext_Usage_diskAt(ctx, field)
-	case "hardware":
-		return ec.fieldContext_Usage_hardware(ctx, field)
-	case "at":
-		return ec.fieldContext_Usage_at(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Usage", field.Name)
-}
-
-func (ec *executionContext) childFields_UsageHistory(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "step":
-		return ec.fieldContext_UsageHistory_step(ctx, field)
-	case "points":
-		return ec.fieldContext_UsageHistory_points(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UsageHistory", field.Name)
-}
-
-func (ec *executionContext) childFields_UsagePoint(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "at":
-		return ec.fieldContext_UsagePoint_at(ctx, field)
-	case "cpuPercent":
-		return ec.fieldContext_UsagePoint_cpuPercent(ctx, field)
-	case "memoryMb":
-		return ec.fieldContext_UsagePoint_memoryMb(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type UsagePoint", field.Name)
-}
-
-func (ec *executionContext) childFields_Verification(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "restorable":
-		return ec.fieldContext_Verification_restorable(ctx, field)
-	case "checked":
-		return ec.fieldContext_Verification_checked(ctx, field)
-	case "backup":
-		return ec.fieldContext_Verification_backup(ctx, field)
-	case "dataAt":
-		return ec.fieldContext_Verification_dataAt(ctx, field)
-	case "at":
-		return ec.fieldContext_Verification_at(ctx, field)
-	case "took":
-		return ec.fieldContext_Verification_took(ctx, field)
-	case "reason":
-		return ec.fieldContext_Verification_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Verification", field.Name)
+func childFields_ProjectMoveStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ProjectMoveStatus does not have child fields")
 }
 
-func (ec *executionContext) childFields_VerifyFeedPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "findings":
-		return ec.fieldContext_VerifyFeedPayload_findings(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VerifyFeedPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_VerifyVolumeBackupPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_VerifyVolumeBackupPayload_job(ctx, field)
-	case "revision":
-		return ec.fieldContext_VerifyVolumeBackupPayload_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VerifyVolumeBackupPayload", field.Name)
-}
-
-func (ec *executionContext) childFields_VersionApp(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_VersionApp_name(ctx, field)
-	case "release":
-		return ec.fieldContext_VersionApp_release(ctx, field)
-	case "replicas":
-		return ec.fieldContext_VersionApp_replicas(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VersionApp", field.Name)
-}
-
-func (ec *executionContext) childFields_VersionVerdict(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "result":
-		return ec.fieldContext_VersionVerdict_result(ctx, field)
-	case "reason":
-		return ec.fieldContext_VersionVerdict_reason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VersionVerdict", field.Name)
-}
-
-func (ec *executionContext) childFields_Volume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_Volume_name(ctx, field)
-	case "node":
-		return ec.fieldContext_Volume_node(ctx, field)
-	case "removing":
-		return ec.fieldContext_Volume_removing(ctx, field)
-	case "instances":
-		return ec.fieldContext_Volume_instances(ctx, field)
-	case "id":
-		return ec.fieldContext_Volume_id(ctx, field)
-	case "status":
-		return ec.fieldContext_Volume_status(ctx, field)
-	case "owner":
-		return ec.fieldContext_Volume_owner(ctx, field)
-	case "size":
-		return ec.fieldContext_Volume_size(ctx, field)
-	case "lastBackup":
-		return ec.fieldContext_Volume_lastBackup(ctx, field)
-	case "key":
-		return ec.fieldContext_Volume_key(ctx, field)
-	case "usedByApps":
-		return ec.fieldContext_Volume_usedByApps(ctx, field)
-	case "usedByJobs":
-		return ec.fieldContext_Volume_usedByJobs(ctx, field)
-	case "inProject":
-		return ec.fieldContext_Volume_inProject(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Volume", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeAssignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_VolumeAssignment_name(ctx, field)
-	case "id":
-		return ec.fieldContext_VolumeAssignment_id(ctx, field)
-	case "new":
-		return ec.fieldContext_VolumeAssignment_new(ctx, field)
-	case "mayBeEmpty":
-		return ec.fieldContext_VolumeAssignment_mayBeEmpty(ctx, field)
-	case "superseded":
-		return ec.fieldContext_VolumeAssignment_superseded(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeAssignment", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeBackup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_VolumeBackup_id(ctx, field)
-	case "at":
-		return ec.fieldContext_VolumeBackup_at(ctx, field)
-	case "size":
-		return ec.fieldContext_VolumeBackup_size(ctx, field)
-	case "volumeId":
-		return ec.fieldContext_VolumeBackup_volumeId(ctx, field)
-	case "line":
-		return ec.fieldContext_VolumeBackup_line(ctx, field)
-	case "foreign":
-		return ec.fieldContext_VolumeBackup_foreign(ctx, field)
-	case "former":
-		return ec.fieldContext_VolumeBackup_former(ctx, field)
-	case "projectVersion":
-		return ec.fieldContext_VolumeBackup_projectVersion(ctx, field)
-	case "unpaused":
-		return ec.fieldContext_VolumeBackup_unpaused(ctx, field)
-	case "uploadedInPause":
-		return ec.fieldContext_VolumeBackup_uploadedInPause(ctx, field)
-	case "damaged":
-		return ec.fieldContext_VolumeBackup_damaged(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeBackup", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeBackupLine(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_VolumeBackupLine_id(ctx, field)
-	case "cluster":
-		return ec.fieldContext_VolumeBackupLine_cluster(ctx, field)
-	case "own":
-		return ec.fieldContext_VolumeBackupLine_own(ctx, field)
-	case "ancestor":
-		return ec.fieldContext_VolumeBackupLine_ancestor(ctx, field)
-	case "directory":
-		return ec.fieldContext_VolumeBackupLine_directory(ctx, field)
-	case "writtenAt":
-		return ec.fieldContext_VolumeBackupLine_writtenAt(ctx, field)
-	case "volumes":
-		return ec.fieldContext_VolumeBackupLine_volumes(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeBackupLine", field.Name)
+func childFields_ProjectStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ProjectStatus does not have child fields")
 }
 
-func (ec *executionContext) childFields_VolumeBackupPlace(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "lines":
-		return ec.fieldContext_VolumeBackupPlace_lines(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeBackupPlace", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeBackupTarget(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "place":
-		return ec.fieldContext_VolumeBackupTarget_place(ctx, field)
-	case "byFlag":
-		return ec.fieldContext_VolumeBackupTarget_byFlag(ctx, field)
-	case "hasCredentials":
-		return ec.fieldContext_VolumeBackupTarget_hasCredentials(ctx, field)
-	case "hasKey":
-		return ec.fieldContext_VolumeBackupTarget_hasKey(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeBackupTarget", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_VolumeConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_VolumeConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_VolumeConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_VolumeConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeCoverage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_VolumeCoverage_name(ctx, field)
-	case "scheduled":
-		return ec.fieldContext_VolumeCoverage_scheduled(ctx, field)
-	case "at":
-		return ec.fieldContext_VolumeCoverage_at(ctx, field)
-	case "size":
-		return ec.fieldContext_VolumeCoverage_size(ctx, field)
-	case "paused":
-		return ec.fieldContext_VolumeCoverage_paused(ctx, field)
-	case "failure":
-		return ec.fieldContext_VolumeCoverage_failure(ctx, field)
-	case "caution":
-		return ec.fieldContext_VolumeCoverage_caution(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeCoverage", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_VolumeEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_VolumeEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeFill(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_VolumeFill_volume(ctx, field)
-	case "ids":
-		return ec.fieldContext_VolumeFill_ids(ctx, field)
-	case "transient":
-		return ec.fieldContext_VolumeFill_transient(ctx, field)
-	case "dataId":
-		return ec.fieldContext_VolumeFill_dataId(ctx, field)
-	case "afterFailure":
-		return ec.fieldContext_VolumeFill_afterFailure(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeFill", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeJob(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "id":
-		return ec.fieldContext_VolumeJob_id(ctx, field)
-	case "kind":
-		return ec.fieldContext_VolumeJob_kind(ctx, field)
-	case "status":
-		return ec.fieldContext_VolumeJob_status(ctx, field)
-	case "statusReason":
-		return ec.fieldContext_VolumeJob_statusReason(ctx, field)
-	case "reasonCode":
-		return ec.fieldContext_VolumeJob_reasonCode(ctx, field)
-	case "node":
-		return ec.fieldContext_VolumeJob_node(ctx, field)
-	case "appId":
-		return ec.fieldContext_VolumeJob_appId(ctx, field)
-	case "volumes":
-		return ec.fieldContext_VolumeJob_volumes(ctx, field)
-	case "paused":
-		return ec.fieldContext_VolumeJob_paused(ctx, field)
-	case "createdAt":
-		return ec.fieldContext_VolumeJob_createdAt(ctx, field)
-	case "startedAt":
-		return ec.fieldContext_VolumeJob_startedAt(ctx, field)
-	case "endedAt":
-		return ec.fieldContext_VolumeJob_endedAt(ctx, field)
-	case "revision":
-		return ec.fieldContext_VolumeJob_revision(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeJob", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeJobConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_VolumeJobConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_VolumeJobConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_VolumeJobConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_VolumeJobConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeJobConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeJobEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_VolumeJobEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_VolumeJobEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeJobEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_VolumeMount_name(ctx, field)
-	case "hostPath":
-		return ec.fieldContext_VolumeMount_hostPath(ctx, field)
-	case "path":
-		return ec.fieldContext_VolumeMount_path(ctx, field)
-	case "readOnly":
-		return ec.fieldContext_VolumeMount_readOnly(ctx, field)
-	case "subpath":
-		return ec.fieldContext_VolumeMount_subpath(ctx, field)
-	case "noCopy":
-		return ec.fieldContext_VolumeMount_noCopy(ctx, field)
-	case "createHostPath":
-		return ec.fieldContext_VolumeMount_createHostPath(ctx, field)
-	case "tmpfs":
-		return ec.fieldContext_VolumeMount_tmpfs(ctx, field)
-	case "shared":
-		return ec.fieldContext_VolumeMount_shared(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeMount", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeRecord(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext_VolumeRecord_name(ctx, field)
-	case "app":
-		return ec.fieldContext_VolumeRecord_app(ctx, field)
-	case "every":
-		return ec.fieldContext_VolumeRecord_every(ctx, field)
-	case "backups":
-		return ec.fieldContext_VolumeRecord_backups(ctx, field)
-	case "attemptedAt":
-		return ec.fieldContext_VolumeRecord_attemptedAt(ctx, field)
-	case "failure":
-		return ec.fieldContext_VolumeRecord_failure(ctx, field)
-	case "verification":
-		return ec.fieldContext_VolumeRecord_verification(ctx, field)
-	case "kept":
-		return ec.fieldContext_VolumeRecord_kept(ctx, field)
-	case "revision":
-		return ec.fieldContext_VolumeRecord_revision(ctx, field)
-	case "volumeId":
-		return ec.fieldContext_VolumeRecord_volumeId(ctx, field)
-	case "owner":
-		return ec.fieldContext_VolumeRecord_owner(ctx, field)
-	case "paused":
-		return ec.fieldContext_VolumeRecord_paused(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeRecord", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeRecordConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "edges":
-		return ec.fieldContext_VolumeRecordConnection_edges(ctx, field)
-	case "nodes":
-		return ec.fieldContext_VolumeRecordConnection_nodes(ctx, field)
-	case "pageInfo":
-		return ec.fieldContext_VolumeRecordConnection_pageInfo(ctx, field)
-	case "totalCount":
-		return ec.fieldContext_VolumeRecordConnection_totalCount(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeRecordConnection", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeRecordEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "cursor":
-		return ec.fieldContext_VolumeRecordEdge_cursor(ctx, field)
-	case "node":
-		return ec.fieldContext_VolumeRecordEdge_node(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeRecordEdge", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeTask(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "job":
-		return ec.fieldContext_VolumeTask_job(ctx, field)
-	case "kind":
-		return ec.fieldContext_VolumeTask_kind(ctx, field)
-	case "volumes":
-		return ec.fieldContext_VolumeTask_volumes(ctx, field)
-	case "key":
-		return ec.fieldContext_VolumeTask_key(ctx, field)
-	case "now":
-		return ec.fieldContext_VolumeTask_now(ctx, field)
-	case "policy":
-		return ec.fieldContext_VolumeTask_policy(ctx, field)
-	case "service":
-		return ec.fieldContext_VolumeTask_service(ctx, field)
-	case "retain":
-		return ec.fieldContext_VolumeTask_retain(ctx, field)
-	case "hooks":
-		return ec.fieldContext_VolumeTask_hooks(ctx, field)
-	case "images":
-		return ec.fieldContext_VolumeTask_images(ctx, field)
-	case "damaged":
-		return ec.fieldContext_VolumeTask_damaged(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeTask", field.Name)
-}
-
-func (ec *executionContext) childFields_VolumeTransfer(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "volume":
-		return ec.fieldContext_VolumeTransfer_volume(ctx, field)
-	case "job":
-		return ec.fieldContext_VolumeTransfer_job(ctx, field)
-	case "kept":
-		return ec.fieldContext_VolumeTransfer_kept(ctx, field)
-	case "provenance":
-		return ec.fieldContext_VolumeTransfer_provenance(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type VolumeTransfer", field.Name)
-}
-
-func (ec *executionContext) childFields_Warning(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "code":
-		return ec.fieldContext_Warning_code(ctx, field)
-	case "message":
-		return ec.fieldContext_Warning_message(ctx, field)
-	case "avoid":
-		return ec.fieldContext_Warning_avoid(ctx, field)
-	case "acknowledge":
-		return ec.fieldContext_Warning_acknowledge(ctx, field)
-	case "risk":
-		return ec.fieldContext_Warning_risk(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Warning", field.Name)
-}
-
-func (ec *executionContext) childFields_Why(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext_Why_kind(ctx, field)
-	case "subjectId":
-		return ec.fieldContext_Why_subjectId(ctx, field)
-	case "name":
-		return ec.fieldContext_Why_name(ctx, field)
-	case "state":
-		return ec.fieldContext_Why_state(ctx, field)
-	case "severity":
-		return ec.fieldContext_Why_severity(ctx, field)
-	case "stale":
-		return ec.fieldContext_Why_stale(ctx, field)
-	case "summary":
-		return ec.fieldContext_Why_summary(ctx, field)
-	case "because":
-		return ec.fieldContext_Why_because(ctx, field)
-	case "evidence":
-		return ec.fieldContext_Why_evidence(ctx, field)
-	case "cause":
-		return ec.fieldContext_Why_cause(ctx, field)
-	case "remedies":
-		return ec.fieldContext_Why_remedies(ctx, field)
-	case "problems":
-		return ec.fieldContext_Why_problems(ctx, field)
-	case "problemCount":
-		return ec.fieldContext_Why_problemCount(ctx, field)
-	case "changes":
-		return ec.fieldContext_Why_changes(ctx, field)
-	case "notices":
-		return ec.fieldContext_Why_notices(ctx, field)
-	case "code":
-		return ec.fieldContext_Why_code(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type Why", field.Name)
-}
-
-func (ec *executionContext) childFields___Directive(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext___Directive_name(ctx, field)
-	case "description":
-		return ec.fieldContext___Directive_description(ctx, field)
-	case "isRepeatable":
-		return ec.fieldContext___Directive_isRepeatable(ctx, field)
-	case "locations":
-		return ec.fieldContext___Directive_locations(ctx, field)
-	case "args":
-		return ec.fieldContext___Directive_args(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __Directive", field.Name)
-}
-
-func (ec *executionContext) childFields___EnumValue(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext___EnumValue_name(ctx, field)
-	case "description":
-		return ec.fieldContext___EnumValue_description(ctx, field)
-	case "isDeprecated":
-		return ec.fieldContext___EnumValue_isDeprecated(ctx, field)
-	case "deprecationReason":
-		return ec.fieldContext___EnumValue_deprecationReason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __EnumValue", field.Name)
-}
-
-func (ec *executionContext) childFields___Field(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext___Field_name(ctx, field)
-	case "description":
-		return ec.fieldContext___Field_description(ctx, field)
-	case "args":
-		return ec.fieldContext___Field_args(ctx, field)
-	case "type":
-		return ec.fieldContext___Field_type(ctx, field)
-	case "isDeprecated":
-		return ec.fieldContext___Field_isDeprecated(ctx, field)
-	case "deprecationReason":
-		return ec.fieldContext___Field_deprecationReason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __Field", field.Name)
-}
-
-func (ec *executionContext) childFields___InputValue(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "name":
-		return ec.fieldContext___InputValue_name(ctx, field)
-	case "description":
-		return ec.fieldContext___InputValue_description(ctx, field)
-	case "type":
-		return ec.fieldContext___InputValue_type(ctx, field)
-	case "defaultValue":
-		return ec.fieldContext___InputValue_defaultValue(ctx, field)
-	case "isDeprecated":
-		return ec.fieldContext___InputValue_isDeprecated(ctx, field)
-	case "deprecationReason":
-		return ec.fieldContext___InputValue_deprecationReason(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __InputValue", field.Name)
-}
-
-func (ec *executionContext) childFields___Schema(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "description":
-		return ec.fieldContext___Schema_description(ctx, field)
-	case "types":
-		return ec.fieldContext___Schema_types(ctx, field)
-	case "queryType":
-		return ec.fieldContext___Schema_queryType(ctx, field)
-	case "mutationType":
-		return ec.fieldContext___Schema_mutationType(ctx, field)
-	case "subscriptionType":
-		return ec.fieldContext___Schema_subscriptionType(ctx, field)
-	case "directives":
-		return ec.fieldContext___Schema_directives(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __Schema", field.Name)
-}
-
-func (ec *executionContext) childFields___Type(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-	switch field.Name {
-	case "kind":
-		return ec.fieldContext___Type_kind(ctx, field)
-	case "name":
-		return ec.fieldContext___Type_name(ctx, field)
-	case "description":
-		return ec.fieldContext___Type_description(ctx, field)
-	case "specifiedByURL":
-		return ec.fieldContext___Type_specifiedByURL(ctx, field)
-	case "fields":
-		return ec.fieldContext___Type_fields(ctx, field)
-	case "interfaces":
-		return ec.fieldContext___Type_interfaces(ctx, field)
-	case "possibleTypes":
-		return ec.fieldContext___Type_possibleTypes(ctx, field)
-	case "enumValues":
-		return ec.fieldContext___Type_enumValues(ctx, field)
-	case "inputFields":
-		return ec.fieldContext___Type_inputFields(ctx, field)
-	case "ofType":
-		return ec.fieldContext___Type_ofType(ctx, field)
-	case "isOneOf":
-		return ec.fieldContext___Type_isOneOf(ctx, field)
-	}
-	return nil, fmt.Errorf("no field named %q was found under type __Type", field.Name)
+func childFields_ProjectVariableStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ProjectVariableStatus does not have child fields")
+}
+
+func childFields_ReasonCode(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ReasonCode does not have child fields")
+}
+
+func childFields_RecoveryPhase(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RecoveryPhase does not have child fields")
+}
+
+func childFields_RehearsalCheckKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RehearsalCheckKind does not have child fields")
+}
+
+func childFields_RehearsalResult(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RehearsalResult does not have child fields")
+}
+
+func childFields_RehearsalStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RehearsalStatus does not have child fields")
+}
+
+func childFields_RehearsalSubject(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RehearsalSubject does not have child fields")
+}
+
+func childFields_ReleaseStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ReleaseStatus does not have child fields")
+}
+
+func childFields_RestartWhen(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type RestartWhen does not have child fields")
+}
+
+func childFields_Role(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Role does not have child fields")
+}
+
+func childFields_ServerRole(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ServerRole does not have child fields")
+}
+
+func childFields_ServerStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ServerStatus does not have child fields")
+}
+
+func childFields_ServiceHealth(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ServiceHealth does not have child fields")
+}
+
+func childFields_ServiceStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type ServiceStatus does not have child fields")
+}
+
+func childFields_Severity(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Severity does not have child fields")
+}
+
+func childFields_String(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type String does not have child fields")
+}
+
+func childFields_TagUpdateOutcome(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type TagUpdateOutcome does not have child fields")
+}
+
+func childFields_Time(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type Time does not have child fields")
+}
+
+func childFields_UndoStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type UndoStatus does not have child fields")
+}
+
+func childFields_UserDataStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type UserDataStatus does not have child fields")
+}
+
+func childFields_VersionResult(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VersionResult does not have child fields")
+}
+
+func childFields_VolumeJobKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VolumeJobKind does not have child fields")
+}
+
+func childFields_VolumeJobStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VolumeJobStatus does not have child fields")
+}
+
+func childFields_VolumeStatus(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VolumeStatus does not have child fields")
+}
+
+func childFields_VolumeTaskKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VolumeTaskKind does not have child fields")
+}
+
+func childFields_VolumeUse(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type VolumeUse does not have child fields")
+}
+
+func childFields___DirectiveLocation(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type __DirectiveLocation does not have child fields")
+}
+
+func childFields___TypeKind(context.Context, graphql.CollectedField) (*graphql.FieldContext, error) {
+	return nil, errors.New("field of type __TypeKind does not have child fields")
+}
+
+// LookupFieldInfo implements graphql.FieldInfoLookup. It looks fields up by name because
+// the fieldInfo_* variables cannot refer to it: it refers to all of them.
+func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.FieldInfo[*executionContext] {
+	switch object {
+	case "AcceptVolumePayload":
+		switch field {
+		case "volume":
+			return &fieldInfo_AcceptVolumePayload_volume
+		case "revision":
+			return &fieldInfo_AcceptVolumePayload_revision
+		}
+	case "AccessKey":
+		switch field {
+		case "id":
+			return &fieldInfo_AccessKey_id
+		case "name":
+			return &fieldInfo_AccessKey_name
+		case "role":
+			return &fieldInfo_AccessKey_role
+		case "scope":
+			return &fieldInfo_AccessKey_scope
+		case "nodeUid":
+			return &fieldInfo_AccessKey_nodeUid
+		case "parent":
+			return &fieldInfo_AccessKey_parent
+		case "status":
+			return &fieldInfo_AccessKey_status
+		case "createdAt":
+			return &fieldInfo_AccessKey_createdAt
+		case "createdBy":
+			return &fieldInfo_AccessKey_createdBy
+		case "expiresAt":
+			return &fieldInfo_AccessKey_expiresAt
+		case "revokedAt":
+			return &fieldInfo_AccessKey_revokedAt
+		case "lastUsedAt":
+			return &fieldInfo_AccessKey_lastUsedAt
+		case "formerUntil":
+			return &fieldInfo_AccessKey_formerUntil
+		case "revision":
+			return &fieldInfo_AccessKey_revision
+		}
+	case "AccessKeyConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_AccessKeyConnection_edges
+		case "nodes":
+			return &fieldInfo_AccessKeyConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_AccessKeyConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_AccessKeyConnection_totalCount
+		}
+	case "AccessKeyEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_AccessKeyEdge_cursor
+		case "node":
+			return &fieldInfo_AccessKeyEdge_node
+		}
+	case "AddAlertTargetPayload":
+		switch field {
+		case "target":
+			return &fieldInfo_AddAlertTargetPayload_target
+		case "signingKey":
+			return &fieldInfo_AddAlertTargetPayload_signingKey
+		case "revision":
+			return &fieldInfo_AddAlertTargetPayload_revision
+		}
+	case "AddHostCertificatePayload":
+		switch field {
+		case "certificate":
+			return &fieldInfo_AddHostCertificatePayload_certificate
+		case "revision":
+			return &fieldInfo_AddHostCertificatePayload_revision
+		}
+	case "AdoptInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_AdoptInstancePayload_instance
+		case "revision":
+			return &fieldInfo_AdoptInstancePayload_revision
+		}
+	case "AgentRequest":
+		switch field {
+		case "id":
+			return &fieldInfo_AgentRequest_id
+		case "log":
+			return &fieldInfo_AgentRequest_log
+		case "appLog":
+			return &fieldInfo_AgentRequest_appLog
+		case "check":
+			return &fieldInfo_AgentRequest_check
+		case "exec":
+			return &fieldInfo_AgentRequest_exec
+		case "probe":
+			return &fieldInfo_AgentRequest_probe
+		case "fill":
+			return &fieldInfo_AgentRequest_fill
+		case "fillState":
+			return &fieldInfo_AgentRequest_fillState
+		}
+	case "Alert":
+		switch field {
+		case "id":
+			return &fieldInfo_Alert_id
+		case "subject":
+			return &fieldInfo_Alert_subject
+		case "severity":
+			return &fieldInfo_Alert_severity
+		case "summary":
+			return &fieldInfo_Alert_summary
+		case "since":
+			return &fieldInfo_Alert_since
+		case "targets":
+			return &fieldInfo_Alert_targets
+		case "silenced":
+			return &fieldInfo_Alert_silenced
+		case "over":
+			return &fieldInfo_Alert_over
+		}
+	case "AlertSettings":
+		switch field {
+		case "alerts":
+			return &fieldInfo_AlertSettings_alerts
+		case "alertAfter":
+			return &fieldInfo_AlertSettings_alertAfter
+		}
+	case "AlertSilence":
+		switch field {
+		case "subject":
+			return &fieldInfo_AlertSilence_subject
+		case "until":
+			return &fieldInfo_AlertSilence_until
+		case "reason":
+			return &fieldInfo_AlertSilence_reason
+		}
+	case "AlertTarget":
+		switch field {
+		case "name":
+			return &fieldInfo_AlertTarget_name
+		case "service":
+			return &fieldInfo_AlertTarget_service
+		case "after":
+			return &fieldInfo_AlertTarget_after
+		case "heartbeatEvery":
+			return &fieldInfo_AlertTarget_heartbeatEvery
+		case "waiting":
+			return &fieldInfo_AlertTarget_waiting
+		case "deliveredAt":
+			return &fieldInfo_AlertTarget_deliveredAt
+		case "problem":
+			return &fieldInfo_AlertTarget_problem
+		}
+	case "Alerting":
+		switch field {
+		case "targets":
+			return &fieldInfo_Alerting_targets
+		case "alerts":
+			return &fieldInfo_Alerting_alerts
+		case "alertCount":
+			return &fieldInfo_Alerting_alertCount
+		case "silences":
+			return &fieldInfo_Alerting_silences
+		}
+	case "AllowProjectPayload":
+		switch field {
+		case "project":
+			return &fieldInfo_AllowProjectPayload_project
+		case "revision":
+			return &fieldInfo_AllowProjectPayload_revision
+		}
+	case "AnswerAgentRequestPayload":
+		switch field {
+		case "wanted":
+			return &fieldInfo_AnswerAgentRequestPayload_wanted
+		}
+	case "App":
+		switch field {
+		case "id":
+			return &fieldInfo_App_id
+		case "project":
+			return &fieldInfo_App_project
+		case "member":
+			return &fieldInfo_App_member
+		case "name":
+			return &fieldInfo_App_name
+		case "address":
+			return &fieldInfo_App_address
+		case "domainName":
+			return &fieldInfo_App_domainName
+		case "replicas":
+			return &fieldInfo_App_replicas
+		case "readyReplicas":
+			return &fieldInfo_App_readyReplicas
+		case "updatedReplicas":
+			return &fieldInfo_App_updatedReplicas
+		case "waitingReplicas":
+			return &fieldInfo_App_waitingReplicas
+		case "status":
+			return &fieldInfo_App_status
+		case "state":
+			return &fieldInfo_App_state
+		case "severity":
+			return &fieldInfo_App_severity
+		case "reason":
+			return &fieldInfo_App_reason
+		case "statusReason":
+			return &fieldInfo_App_statusReason
+		case "desired":
+			return &fieldInfo_App_desired
+		case "paused":
+			return &fieldInfo_App_paused
+		case "targetRelease":
+			return &fieldInfo_App_targetRelease
+		case "currentRelease":
+			return &fieldInfo_App_currentRelease
+		case "previousRelease":
+			return &fieldInfo_App_previousRelease
+		case "latestRelease":
+			return &fieldInfo_App_latestRelease
+		case "rollout":
+			return &fieldInfo_App_rollout
+		case "backupPolicy":
+			return &fieldInfo_App_backupPolicy
+		case "alertSettings":
+			return &fieldInfo_App_alertSettings
+		case "volumeRecords":
+			return &fieldInfo_App_volumeRecords
+		case "releases":
+			return &fieldInfo_App_releases
+		case "services":
+			return &fieldInfo_App_services
+		case "createdAt":
+			return &fieldInfo_App_createdAt
+		case "revision":
+			return &fieldInfo_App_revision
+		case "hosts":
+			return &fieldInfo_App_hosts
+		case "requests":
+			return &fieldInfo_App_requests
+		case "requestHistory":
+			return &fieldInfo_App_requestHistory
+		case "why":
+			return &fieldInfo_App_why
+		case "inProject":
+			return &fieldInfo_App_inProject
+		case "jobs":
+			return &fieldInfo_App_jobs
+		case "usedImage":
+			return &fieldInfo_App_usedImage
+		case "usedSecrets":
+			return &fieldInfo_App_usedSecrets
+		case "usedVolumes":
+			return &fieldInfo_App_usedVolumes
+		case "reasonCode":
+			return &fieldInfo_App_reasonCode
+		case "reasonSubject":
+			return &fieldInfo_App_reasonSubject
+		case "stateReason":
+			return &fieldInfo_App_stateReason
+		}
+	case "AppChange":
+		switch field {
+		case "type":
+			return &fieldInfo_AppChange_type
+		case "cursor":
+			return &fieldInfo_AppChange_cursor
+		case "revision":
+			return &fieldInfo_AppChange_revision
+		case "at":
+			return &fieldInfo_AppChange_at
+		case "kind":
+			return &fieldInfo_AppChange_kind
+		case "objectId":
+			return &fieldInfo_AppChange_objectId
+		case "reason":
+			return &fieldInfo_AppChange_reason
+		case "actor":
+			return &fieldInfo_AppChange_actor
+		case "actorKey":
+			return &fieldInfo_AppChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_AppChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_AppChange_previousStatus
+		case "status":
+			return &fieldInfo_AppChange_status
+		case "left":
+			return &fieldInfo_AppChange_left
+		case "app":
+			return &fieldInfo_AppChange_app
+		}
+	case "AppConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_AppConnection_edges
+		case "nodes":
+			return &fieldInfo_AppConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_AppConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_AppConnection_totalCount
+		}
+	case "AppEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_AppEdge_cursor
+		case "node":
+			return &fieldInfo_AppEdge_node
+		}
+	case "AppLogPiece":
+		switch field {
+		case "lines":
+			return &fieldInfo_AppLogPiece_lines
+		case "packedLines":
+			return &fieldInfo_AppLogPiece_packedLines
+		case "notes":
+			return &fieldInfo_AppLogPiece_notes
+		case "unrecorded":
+			return &fieldInfo_AppLogPiece_unrecorded
+		case "place":
+			return &fieldInfo_AppLogPiece_place
+		}
+	case "AppLogRequest":
+		switch field {
+		case "key":
+			return &fieldInfo_AppLogRequest_key
+		case "filter":
+			return &fieldInfo_AppLogRequest_filter
+		case "from":
+			return &fieldInfo_AppLogRequest_from
+		case "back":
+			return &fieldInfo_AppLogRequest_back
+		case "wait":
+			return &fieldInfo_AppLogRequest_wait
+		case "processes":
+			return &fieldInfo_AppLogRequest_processes
+		case "compress":
+			return &fieldInfo_AppLogRequest_compress
+		}
+	case "AppPlan":
+		switch field {
+		case "creates":
+			return &fieldInfo_AppPlan_creates
+		case "release":
+			return &fieldInfo_AppPlan_release
+		case "changes":
+			return &fieldInfo_AppPlan_changes
+		case "placements":
+			return &fieldInfo_AppPlan_placements
+		case "volumes":
+			return &fieldInfo_AppPlan_volumes
+		case "warnings":
+			return &fieldInfo_AppPlan_warnings
+		case "newHosts":
+			return &fieldInfo_AppPlan_newHosts
+		}
+	case "AppliedProject":
+		switch field {
+		case "source":
+			return &fieldInfo_AppliedProject_source
+		case "version":
+			return &fieldInfo_AppliedProject_version
+		case "formerVersion":
+			return &fieldInfo_AppliedProject_formerVersion
+		case "status":
+			return &fieldInfo_AppliedProject_status
+		case "statusReason":
+			return &fieldInfo_AppliedProject_statusReason
+		case "binds":
+			return &fieldInfo_AppliedProject_binds
+		case "notes":
+			return &fieldInfo_AppliedProject_notes
+		case "volumes":
+			return &fieldInfo_AppliedProject_volumes
+		case "checkout":
+			return &fieldInfo_AppliedProject_checkout
+		case "undoPoints":
+			return &fieldInfo_AppliedProject_undoPoints
+		case "undoVersion":
+			return &fieldInfo_AppliedProject_undoVersion
+		case "startBackup":
+			return &fieldInfo_AppliedProject_startBackup
+		case "undo":
+			return &fieldInfo_AppliedProject_undo
+		case "verdict":
+			return &fieldInfo_AppliedProject_verdict
+		}
+	case "ApplyComposePayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_ApplyComposePayload_plan
+		case "revision":
+			return &fieldInfo_ApplyComposePayload_revision
+		}
+	case "ApplyProjectPayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_ApplyProjectPayload_plan
+		case "revision":
+			return &fieldInfo_ApplyProjectPayload_revision
+		}
+	case "ApplyProjectVariablesPayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_ApplyProjectVariablesPayload_plan
+		case "revision":
+			return &fieldInfo_ApplyProjectVariablesPayload_revision
+		}
+	case "Assignment":
+		switch field {
+		case "id":
+			return &fieldInfo_Assignment_id
+		case "generation":
+			return &fieldInfo_Assignment_generation
+		case "machine":
+			return &fieldInfo_Assignment_machine
+		case "desired":
+			return &fieldInfo_Assignment_desired
+		case "ended":
+			return &fieldInfo_Assignment_ended
+		case "name":
+			return &fieldInfo_Assignment_name
+		case "baseImage":
+			return &fieldInfo_Assignment_baseImage
+		case "imageDigest":
+			return &fieldInfo_Assignment_imageDigest
+		case "command":
+			return &fieldInfo_Assignment_command
+		case "env":
+			return &fieldInfo_Assignment_env
+		case "cpuLimit":
+			return &fieldInfo_Assignment_cpuLimit
+		case "memLimitMb":
+			return &fieldInfo_Assignment_memLimitMb
+		case "addr":
+			return &fieldInfo_Assignment_addr
+		case "volumes":
+			return &fieldInfo_Assignment_volumes
+		case "diskLimitMb":
+			return &fieldInfo_Assignment_diskLimitMb
+		case "drain":
+			return &fieldInfo_Assignment_drain
+		case "services":
+			return &fieldInfo_Assignment_services
+		case "entrypoint":
+			return &fieldInfo_Assignment_entrypoint
+		case "idle":
+			return &fieldInfo_Assignment_idle
+		case "capabilities":
+			return &fieldInfo_Assignment_capabilities
+		case "runtime":
+			return &fieldInfo_Assignment_runtime
+		case "lease":
+			return &fieldInfo_Assignment_lease
+		case "startsOffline":
+			return &fieldInfo_Assignment_startsOffline
+		case "project":
+			return &fieldInfo_Assignment_project
+		case "app":
+			return &fieldInfo_Assignment_app
+		case "root":
+			return &fieldInfo_Assignment_root
+		case "firstBoot":
+			return &fieldInfo_Assignment_firstBoot
+		case "rescue":
+			return &fieldInfo_Assignment_rescue
+		case "nesting":
+			return &fieldInfo_Assignment_nesting
+		case "ephemeral":
+			return &fieldInfo_Assignment_ephemeral
+		}
+	case "AssignmentChanges":
+		switch field {
+		case "tag":
+			return &fieldInfo_AssignmentChanges_tag
+		case "complete":
+			return &fieldInfo_AssignmentChanges_complete
+		case "assignments":
+			return &fieldInfo_AssignmentChanges_assignments
+		case "gone":
+			return &fieldInfo_AssignmentChanges_gone
+		case "partialTag":
+			return &fieldInfo_AssignmentChanges_partialTag
+		case "partial":
+			return &fieldInfo_AssignmentChanges_partial
+		}
+	case "Assignments":
+		switch field {
+		case "epoch":
+			return &fieldInfo_Assignments_epoch
+		case "desiredRevision":
+			return &fieldInfo_Assignments_desiredRevision
+		case "subnet":
+			return &fieldInfo_Assignments_subnet
+		case "instances":
+			return &fieldInfo_Assignments_instances
+		case "removeVolumes":
+			return &fieldInfo_Assignments_removeVolumes
+		case "volumeTasks":
+			return &fieldInfo_Assignments_volumeTasks
+		case "volumes":
+			return &fieldInfo_Assignments_volumes
+		}
+	case "AuditConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_AuditConnection_edges
+		case "nodes":
+			return &fieldInfo_AuditConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_AuditConnection_pageInfo
+		}
+	case "AuditEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_AuditEdge_cursor
+		case "node":
+			return &fieldInfo_AuditEdge_node
+		}
+	case "AuditEntry":
+		switch field {
+		case "at":
+			return &fieldInfo_AuditEntry_at
+		case "key":
+			return &fieldInfo_AuditEntry_key
+		case "name":
+			return &fieldInfo_AuditEntry_name
+		case "addr":
+			return &fieldInfo_AuditEntry_addr
+		case "action":
+			return &fieldInfo_AuditEntry_action
+		case "target":
+			return &fieldInfo_AuditEntry_target
+		case "outcome":
+			return &fieldInfo_AuditEntry_outcome
+		case "reason":
+			return &fieldInfo_AuditEntry_reason
+		case "count":
+			return &fieldInfo_AuditEntry_count
+		}
+	case "BackUpInstancePayload":
+		switch field {
+		case "job":
+			return &fieldInfo_BackUpInstancePayload_job
+		case "revision":
+			return &fieldInfo_BackUpInstancePayload_revision
+		}
+	case "BackUpProjectPayload":
+		switch field {
+		case "jobs":
+			return &fieldInfo_BackUpProjectPayload_jobs
+		case "warnings":
+			return &fieldInfo_BackUpProjectPayload_warnings
+		case "revision":
+			return &fieldInfo_BackUpProjectPayload_revision
+		}
+	case "BackUpVolumePayload":
+		switch field {
+		case "job":
+			return &fieldInfo_BackUpVolumePayload_job
+		case "revision":
+			return &fieldInfo_BackUpVolumePayload_revision
+		}
+	case "Backup":
+		switch field {
+		case "at":
+			return &fieldInfo_Backup_at
+		case "revision":
+			return &fieldInfo_Backup_revision
+		case "size":
+			return &fieldInfo_Backup_size
+		case "target":
+			return &fieldInfo_Backup_target
+		}
+	case "BackupHook":
+		switch field {
+		case "service":
+			return &fieldInfo_BackupHook_service
+		case "volume":
+			return &fieldInfo_BackupHook_volume
+		case "before":
+			return &fieldInfo_BackupHook_before
+		case "after":
+			return &fieldInfo_BackupHook_after
+		}
+	case "BackupPolicy":
+		switch field {
+		case "every":
+			return &fieldInfo_BackupPolicy_every
+		case "keep":
+			return &fieldInfo_BackupPolicy_keep
+		case "keepDays":
+			return &fieldInfo_BackupPolicy_keepDays
+		case "pause":
+			return &fieldInfo_BackupPolicy_pause
+		case "before":
+			return &fieldInfo_BackupPolicy_before
+		case "after":
+			return &fieldInfo_BackupPolicy_after
+		case "verifyEvery":
+			return &fieldInfo_BackupPolicy_verifyEvery
+		}
+	case "BackupStatus":
+		switch field {
+		case "place":
+			return &fieldInfo_BackupStatus_place
+		case "activity":
+			return &fieldInfo_BackupStatus_activity
+		case "server":
+			return &fieldInfo_BackupStatus_server
+		case "failure":
+			return &fieldInfo_BackupStatus_failure
+		case "filesSize":
+			return &fieldInfo_BackupStatus_filesSize
+		case "filesSent":
+			return &fieldInfo_BackupStatus_filesSent
+		case "room":
+			return &fieldInfo_BackupStatus_room
+		case "volumes":
+			return &fieldInfo_BackupStatus_volumes
+		case "warnings":
+			return &fieldInfo_BackupStatus_warnings
+		case "recovery":
+			return &fieldInfo_BackupStatus_recovery
+		case "dailyAt":
+			return &fieldInfo_BackupStatus_dailyAt
+		case "testsDownload":
+			return &fieldInfo_BackupStatus_testsDownload
+		case "lacksFiles":
+			return &fieldInfo_BackupStatus_lacksFiles
+		}
+	case "Bind":
+		switch field {
+		case "source":
+			return &fieldInfo_Bind_source
+		case "kind":
+			return &fieldInfo_Bind_kind
+		case "volume":
+			return &fieldInfo_Bind_volume
+		}
+	case "Brake":
+		switch field {
+		case "state":
+			return &fieldInfo_Brake_state
+		case "reason":
+			return &fieldInfo_Brake_reason
+		case "since":
+			return &fieldInfo_Brake_since
+		case "releasesAt":
+			return &fieldInfo_Brake_releasesAt
+		}
+	case "CancelJobPayload":
+		switch field {
+		case "runs":
+			return &fieldInfo_CancelJobPayload_runs
+		case "revision":
+			return &fieldInfo_CancelJobPayload_revision
+		}
+	case "CancelOperationPayload":
+		switch field {
+		case "operation":
+			return &fieldInfo_CancelOperationPayload_operation
+		case "revision":
+			return &fieldInfo_CancelOperationPayload_revision
+		}
+	case "CancelProjectMovePayload":
+		switch field {
+		case "move":
+			return &fieldInfo_CancelProjectMovePayload_move
+		case "revision":
+			return &fieldInfo_CancelProjectMovePayload_revision
+		}
+	case "CancelRehearsalPayload":
+		switch field {
+		case "rehearsal":
+			return &fieldInfo_CancelRehearsalPayload_rehearsal
+		case "revision":
+			return &fieldInfo_CancelRehearsalPayload_revision
+		}
+	case "CancelVolumeJobPayload":
+		switch field {
+		case "job":
+			return &fieldInfo_CancelVolumeJobPayload_job
+		case "revision":
+			return &fieldInfo_CancelVolumeJobPayload_revision
+		}
+	case "Capacity":
+		switch field {
+		case "cpuPercent":
+			return &fieldInfo_Capacity_cpuPercent
+		case "memoryMb":
+			return &fieldInfo_Capacity_memoryMb
+		case "instances":
+			return &fieldInfo_Capacity_instances
+		}
+	case "CertificateAuthority":
+		switch field {
+		case "pin":
+			return &fieldInfo_CertificateAuthority_pin
+		case "notBefore":
+			return &fieldInfo_CertificateAuthority_notBefore
+		case "notAfter":
+			return &fieldInfo_CertificateAuthority_notAfter
+		case "issues":
+			return &fieldInfo_CertificateAuthority_issues
+		case "certificate":
+			return &fieldInfo_CertificateAuthority_certificate
+		}
+	case "Change":
+		switch field {
+		case "revision":
+			return &fieldInfo_Change_revision
+		case "cursor":
+			return &fieldInfo_Change_cursor
+		case "at":
+			return &fieldInfo_Change_at
+		case "kind":
+			return &fieldInfo_Change_kind
+		case "objectId":
+			return &fieldInfo_Change_objectId
+		case "reason":
+			return &fieldInfo_Change_reason
+		case "actor":
+			return &fieldInfo_Change_actor
+		case "actorKey":
+			return &fieldInfo_Change_actorKey
+		case "actorAddr":
+			return &fieldInfo_Change_actorAddr
+		case "previousStatus":
+			return &fieldInfo_Change_previousStatus
+		case "status":
+			return &fieldInfo_Change_status
+		case "previousRevision":
+			return &fieldInfo_Change_previousRevision
+		case "deleted":
+			return &fieldInfo_Change_deleted
+		case "node":
+			return &fieldInfo_Change_node
+		case "instance":
+			return &fieldInfo_Change_instance
+		case "service":
+			return &fieldInfo_Change_service
+		case "condition":
+			return &fieldInfo_Change_condition
+		case "objectName":
+			return &fieldInfo_Change_objectName
+		case "problem":
+			return &fieldInfo_Change_problem
+		case "app":
+			return &fieldInfo_Change_app
+		case "release":
+			return &fieldInfo_Change_release
+		case "image":
+			return &fieldInfo_Change_image
+		}
+	case "ChangeConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_ChangeConnection_edges
+		case "nodes":
+			return &fieldInfo_ChangeConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_ChangeConnection_pageInfo
+		case "oldest":
+			return &fieldInfo_ChangeConnection_oldest
+		}
+	case "ChangeEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_ChangeEdge_cursor
+		case "node":
+			return &fieldInfo_ChangeEdge_node
+		}
+	case "Check":
+		switch field {
+		case "name":
+			return &fieldInfo_Check_name
+		case "kind":
+			return &fieldInfo_Check_kind
+		case "command":
+			return &fieldInfo_Check_command
+		case "port":
+			return &fieldInfo_Check_port
+		case "path":
+			return &fieldInfo_Check_path
+		case "tls":
+			return &fieldInfo_Check_tls
+		case "skipVerify":
+			return &fieldInfo_Check_skipVerify
+		case "status":
+			return &fieldInfo_Check_status
+		case "body":
+			return &fieldInfo_Check_body
+		case "interval":
+			return &fieldInfo_Check_interval
+		case "timeout":
+			return &fieldInfo_Check_timeout
+		case "tries":
+			return &fieldInfo_Check_tries
+		case "pause":
+			return &fieldInfo_Check_pause
+		case "initialDelay":
+			return &fieldInfo_Check_initialDelay
+		case "failAfter":
+			return &fieldInfo_Check_failAfter
+		case "passAfter":
+			return &fieldInfo_Check_passAfter
+		case "startPeriod":
+			return &fieldInfo_Check_startPeriod
+		case "host":
+			return &fieldInfo_Check_host
+		case "headers":
+			return &fieldInfo_Check_headers
+		case "grpcService":
+			return &fieldInfo_Check_grpcService
+		case "certDays":
+			return &fieldInfo_Check_certDays
+		case "statuses":
+			return &fieldInfo_Check_statuses
+		case "method":
+			return &fieldInfo_Check_method
+		case "requestBody":
+			return &fieldInfo_Check_requestBody
+		case "json":
+			return &fieldInfo_Check_json
+		case "minBytes":
+			return &fieldInfo_Check_minBytes
+		case "query":
+			return &fieldInfo_Check_query
+		case "record":
+			return &fieldInfo_Check_record
+		}
+	case "CheckHeader":
+		switch field {
+		case "name":
+			return &fieldInfo_CheckHeader_name
+		case "value":
+			return &fieldInfo_CheckHeader_value
+		case "secret":
+			return &fieldInfo_CheckHeader_secret
+		}
+	case "CheckProjectTagsPayload":
+		switch field {
+		case "following":
+			return &fieldInfo_CheckProjectTagsPayload_following
+		case "revision":
+			return &fieldInfo_CheckProjectTagsPayload_revision
+		}
+	case "CheckRequest":
+		switch field {
+		case "service":
+			return &fieldInfo_CheckRequest_service
+		case "check":
+			return &fieldInfo_CheckRequest_check
+		case "status":
+			return &fieldInfo_CheckRequest_status
+		case "output":
+			return &fieldInfo_CheckRequest_output
+		}
+	case "CheckResult":
+		switch field {
+		case "name":
+			return &fieldInfo_CheckResult_name
+		case "status":
+			return &fieldInfo_CheckResult_status
+		case "since":
+			return &fieldInfo_CheckResult_since
+		case "output":
+			return &fieldInfo_CheckResult_output
+		case "at":
+			return &fieldInfo_CheckResult_at
+		case "duration":
+			return &fieldInfo_CheckResult_duration
+		case "certificateExpiresAt":
+			return &fieldInfo_CheckResult_certificateExpiresAt
+		case "warning":
+			return &fieldInfo_CheckResult_warning
+		case "reportedAt":
+			return &fieldInfo_CheckResult_reportedAt
+		}
+	case "Checkout":
+		switch field {
+		case "id":
+			return &fieldInfo_Checkout_id
+		case "repository":
+			return &fieldInfo_Checkout_repository
+		case "paths":
+			return &fieldInfo_Checkout_paths
+		}
+	case "CheckoutPath":
+		switch field {
+		case "source":
+			return &fieldInfo_CheckoutPath_source
+		case "identity":
+			return &fieldInfo_CheckoutPath_identity
+		case "changedAt":
+			return &fieldInfo_CheckoutPath_changedAt
+		case "keepsData":
+			return &fieldInfo_CheckoutPath_keepsData
+		}
+	case "CloneInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_CloneInstancePayload_instance
+		case "revision":
+			return &fieldInfo_CloneInstancePayload_revision
+		}
+	case "CloseProjectPayload":
+		switch field {
+		case "project":
+			return &fieldInfo_CloseProjectPayload_project
+		case "revision":
+			return &fieldInfo_CloseProjectPayload_revision
+		}
+	case "ClusterHealth":
+		switch field {
+		case "severity":
+			return &fieldInfo_ClusterHealth_severity
+		case "reason":
+			return &fieldInfo_ClusterHealth_reason
+		case "nodes":
+			return &fieldInfo_ClusterHealth_nodes
+		case "instances":
+			return &fieldInfo_ClusterHealth_instances
+		case "conditions":
+			return &fieldInfo_ClusterHealth_conditions
+		case "nodeConditions":
+			return &fieldInfo_ClusterHealth_nodeConditions
+		case "brake":
+			return &fieldInfo_ClusterHealth_brake
+		case "revision":
+			return &fieldInfo_ClusterHealth_revision
+		case "why":
+			return &fieldInfo_ClusterHealth_why
+		case "problems":
+			return &fieldInfo_ClusterHealth_problems
+		case "problemCount":
+			return &fieldInfo_ClusterHealth_problemCount
+		case "apps":
+			return &fieldInfo_ClusterHealth_apps
+		case "lastBackup":
+			return &fieldInfo_ClusterHealth_lastBackup
+		}
+	case "ClusterRecovery":
+		switch field {
+		case "phase":
+			return &fieldInfo_ClusterRecovery_phase
+		case "pending":
+			return &fieldInfo_ClusterRecovery_pending
+		case "missing":
+			return &fieldInfo_ClusterRecovery_missing
+		case "cautions":
+			return &fieldInfo_ClusterRecovery_cautions
+		}
+	case "ComposeFile":
+		switch field {
+		case "text":
+			return &fieldInfo_ComposeFile_text
+		case "variableNames":
+			return &fieldInfo_ComposeFile_variableNames
+		}
+	case "ComposeFinding":
+		switch field {
+		case "file":
+			return &fieldInfo_ComposeFinding_file
+		case "line":
+			return &fieldInfo_ComposeFinding_line
+		case "key":
+			return &fieldInfo_ComposeFinding_key
+		case "refused":
+			return &fieldInfo_ComposeFinding_refused
+		case "message":
+			return &fieldInfo_ComposeFinding_message
+		}
+	case "ComposePlan":
+		switch field {
+		case "name":
+			return &fieldInfo_ComposePlan_name
+		case "findings":
+			return &fieldInfo_ComposePlan_findings
+		case "services":
+			return &fieldInfo_ComposePlan_services
+		case "plan":
+			return &fieldInfo_ComposePlan_plan
+		case "risks":
+			return &fieldInfo_ComposePlan_risks
+		case "missingImages":
+			return &fieldInfo_ComposePlan_missingImages
+		case "staleImages":
+			return &fieldInfo_ComposePlan_staleImages
+		case "serverVariables":
+			return &fieldInfo_ComposePlan_serverVariables
+		}
+	case "ComposeService":
+		switch field {
+		case "app":
+			return &fieldInfo_ComposeService_app
+		case "image":
+			return &fieldInfo_ComposeService_image
+		case "ports":
+			return &fieldInfo_ComposeService_ports
+		case "hosts":
+			return &fieldInfo_ComposeService_hosts
+		case "dependsOn":
+			return &fieldInfo_ComposeService_dependsOn
+		}
+	case "Condition":
+		switch field {
+		case "name":
+			return &fieldInfo_Condition_name
+		case "status":
+			return &fieldInfo_Condition_status
+		case "reason":
+			return &fieldInfo_Condition_reason
+		case "since":
+			return &fieldInfo_Condition_since
+		case "until":
+			return &fieldInfo_Condition_until
+		}
+	case "CopiedVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_CopiedVolume_name
+		case "from":
+			return &fieldInfo_CopiedVolume_from
+		case "backup":
+			return &fieldInfo_CopiedVolume_backup
+		case "dataAt":
+			return &fieldInfo_CopiedVolume_dataAt
+		case "size":
+			return &fieldInfo_CopiedVolume_size
+		case "node":
+			return &fieldInfo_CopiedVolume_node
+		case "kept":
+			return &fieldInfo_CopiedVolume_kept
+		}
+	case "CopyPlan":
+		switch field {
+		case "copy":
+			return &fieldInfo_CopyPlan_copy
+		case "apps":
+			return &fieldInfo_CopyPlan_apps
+		case "dropped":
+			return &fieldInfo_CopyPlan_dropped
+		case "warnings":
+			return &fieldInfo_CopyPlan_warnings
+		}
+	case "CopyProjectPayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_CopyProjectPayload_plan
+		case "revision":
+			return &fieldInfo_CopyProjectPayload_revision
+		}
+	case "CordonNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_CordonNodePayload_node
+		case "revision":
+			return &fieldInfo_CordonNodePayload_revision
+		}
+	case "CreateAccessKeyPayload":
+		switch field {
+		case "accessKey":
+			return &fieldInfo_CreateAccessKeyPayload_accessKey
+		case "text":
+			return &fieldInfo_CreateAccessKeyPayload_text
+		case "revision":
+			return &fieldInfo_CreateAccessKeyPayload_revision
+		}
+	case "CreateJobPayload":
+		switch field {
+		case "job":
+			return &fieldInfo_CreateJobPayload_job
+		case "revision":
+			return &fieldInfo_CreateJobPayload_revision
+		}
+	case "CreateJoinTokenPayload":
+		switch field {
+		case "joinToken":
+			return &fieldInfo_CreateJoinTokenPayload_joinToken
+		case "text":
+			return &fieldInfo_CreateJoinTokenPayload_text
+		case "revision":
+			return &fieldInfo_CreateJoinTokenPayload_revision
+		}
+	case "CreateSignInPayload":
+		switch field {
+		case "path":
+			return &fieldInfo_CreateSignInPayload_path
+		case "expiresAt":
+			return &fieldInfo_CreateSignInPayload_expiresAt
+		case "consolePath":
+			return &fieldInfo_CreateSignInPayload_consolePath
+		}
+	case "CreateVolumePayload":
+		switch field {
+		case "volume":
+			return &fieldInfo_CreateVolumePayload_volume
+		case "revision":
+			return &fieldInfo_CreateVolumePayload_revision
+		}
+	case "Dependency":
+		switch field {
+		case "app":
+			return &fieldInfo_Dependency_app
+		case "condition":
+			return &fieldInfo_Dependency_condition
+		case "optional":
+			return &fieldInfo_Dependency_optional
+		case "restart":
+			return &fieldInfo_Dependency_restart
+		}
+	case "DeployAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_DeployAppPayload_app
+		case "release":
+			return &fieldInfo_DeployAppPayload_release
+		case "changes":
+			return &fieldInfo_DeployAppPayload_changes
+		case "revision":
+			return &fieldInfo_DeployAppPayload_revision
+		case "volumes":
+			return &fieldInfo_DeployAppPayload_volumes
+		case "warnings":
+			return &fieldInfo_DeployAppPayload_warnings
+		}
+	case "DeployServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_DeployServicePayload_service
+		case "created":
+			return &fieldInfo_DeployServicePayload_created
+		case "differences":
+			return &fieldInfo_DeployServicePayload_differences
+		case "warnings":
+			return &fieldInfo_DeployServicePayload_warnings
+		case "revision":
+			return &fieldInfo_DeployServicePayload_revision
+		}
+	case "DeregisterPayload":
+		switch field {
+		case "registration":
+			return &fieldInfo_DeregisterPayload_registration
+		case "revision":
+			return &fieldInfo_DeregisterPayload_revision
+		}
+	case "Difference":
+		switch field {
+		case "kind":
+			return &fieldInfo_Difference_kind
+		case "before":
+			return &fieldInfo_Difference_before
+		case "after":
+			return &fieldInfo_Difference_after
+		case "fields":
+			return &fieldInfo_Difference_fields
+		}
+	case "DifferenceConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_DifferenceConnection_edges
+		case "nodes":
+			return &fieldInfo_DifferenceConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_DifferenceConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_DifferenceConnection_totalCount
+		}
+	case "DifferenceEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_DifferenceEdge_cursor
+		case "node":
+			return &fieldInfo_DifferenceEdge_node
+		}
+	case "DirectoryPart":
+		switch field {
+		case "data":
+			return &fieldInfo_DirectoryPart_data
+		case "more":
+			return &fieldInfo_DirectoryPart_more
+		}
+	case "Drain":
+		switch field {
+		case "since":
+			return &fieldInfo_Drain_since
+		case "deadline":
+			return &fieldInfo_Drain_deadline
+		case "stopping":
+			return &fieldInfo_Drain_stopping
+		case "done":
+			return &fieldInfo_Drain_done
+		case "removes":
+			return &fieldInfo_Drain_removes
+		case "movesData":
+			return &fieldInfo_Drain_movesData
+		case "dataFailure":
+			return &fieldInfo_Drain_dataFailure
+		}
+	case "DrainNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_DrainNodePayload_node
+		case "revision":
+			return &fieldInfo_DrainNodePayload_revision
+		}
+	case "EditableSettings":
+		switch field {
+		case "version":
+			return &fieldInfo_EditableSettings_version
+		case "given":
+			return &fieldInfo_EditableSettings_given
+		case "effective":
+			return &fieldInfo_EditableSettings_effective
+		case "envNames":
+			return &fieldInfo_EditableSettings_envNames
+		case "hosts":
+			return &fieldInfo_EditableSettings_hosts
+		}
+	case "EnableEncryptionPayload":
+		switch field {
+		case "encryption":
+			return &fieldInfo_EnableEncryptionPayload_encryption
+		case "copies":
+			return &fieldInfo_EnableEncryptionPayload_copies
+		case "revision":
+			return &fieldInfo_EnableEncryptionPayload_revision
+		}
+	case "Encryption":
+		switch field {
+		case "status":
+			return &fieldInfo_Encryption_status
+		case "since":
+			return &fieldInfo_Encryption_since
+		case "keyId":
+			return &fieldInfo_Encryption_keyId
+		case "keyFile":
+			return &fieldInfo_Encryption_keyFile
+		}
+	case "EndMaintenancePayload":
+		switch field {
+		case "services":
+			return &fieldInfo_EndMaintenancePayload_services
+		case "remaining":
+			return &fieldInfo_EndMaintenancePayload_remaining
+		case "revision":
+			return &fieldInfo_EndMaintenancePayload_revision
+		}
+	case "Evidence":
+		switch field {
+		case "reason":
+			return &fieldInfo_Evidence_reason
+		case "lastBeat":
+			return &fieldInfo_Evidence_lastBeat
+		case "silence":
+			return &fieldInfo_Evidence_silence
+		case "missedBeats":
+			return &fieldInfo_Evidence_missedBeats
+		case "clockSkew":
+			return &fieldInfo_Evidence_clockSkew
+		case "exitCode":
+			return &fieldInfo_Evidence_exitCode
+		}
+	case "ExecRequest":
+		switch field {
+		case "session":
+			return &fieldInfo_ExecRequest_session
+		case "machine":
+			return &fieldInfo_ExecRequest_machine
+		case "command":
+			return &fieldInfo_ExecRequest_command
+		case "env":
+			return &fieldInfo_ExecRequest_env
+		case "user":
+			return &fieldInfo_ExecRequest_user
+		case "dir":
+			return &fieldInfo_ExecRequest_dir
+		case "terminal":
+			return &fieldInfo_ExecRequest_terminal
+		case "rows":
+			return &fieldInfo_ExecRequest_rows
+		case "columns":
+			return &fieldInfo_ExecRequest_columns
+		case "tools":
+			return &fieldInfo_ExecRequest_tools
+		case "process":
+			return &fieldInfo_ExecRequest_process
+		case "port":
+			return &fieldInfo_ExecRequest_port
+		case "fromNode":
+			return &fieldInfo_ExecRequest_fromNode
+		case "transfer":
+			return &fieldInfo_ExecRequest_transfer
+		}
+	case "FeedFinding":
+		switch field {
+		case "subject":
+			return &fieldInfo_FeedFinding_subject
+		case "damage":
+			return &fieldInfo_FeedFinding_damage
+		}
+	case "FieldChange":
+		switch field {
+		case "field":
+			return &fieldInfo_FieldChange_field
+		case "from":
+			return &fieldInfo_FieldChange_from
+		case "to":
+			return &fieldInfo_FieldChange_to
+		}
+	case "FileMount":
+		switch field {
+		case "path":
+			return &fieldInfo_FileMount_path
+		case "id":
+			return &fieldInfo_FileMount_id
+		case "writable":
+			return &fieldInfo_FileMount_writable
+		case "uid":
+			return &fieldInfo_FileMount_uid
+		case "gid":
+			return &fieldInfo_FileMount_gid
+		case "mode":
+			return &fieldInfo_FileMount_mode
+		}
+	case "FillCheck":
+		switch field {
+		case "volume":
+			return &fieldInfo_FillCheck_volume
+		case "files":
+			return &fieldInfo_FillCheck_files
+		}
+	case "FillFile":
+		switch field {
+		case "path":
+			return &fieldInfo_FillFile_path
+		case "content":
+			return &fieldInfo_FillFile_content
+		}
+	case "FillState":
+		switch field {
+		case "manifest":
+			return &fieldInfo_FillState_manifest
+		case "answer":
+			return &fieldInfo_FillState_answer
+		case "obstacle":
+			return &fieldInfo_FillState_obstacle
+		case "outdated":
+			return &fieldInfo_FillState_outdated
+		}
+	case "FillStateRequest":
+		switch field {
+		case "volume":
+			return &fieldInfo_FillStateRequest_volume
+		case "question":
+			return &fieldInfo_FillStateRequest_question
+		case "key":
+			return &fieldInfo_FillStateRequest_key
+		case "offset":
+			return &fieldInfo_FillStateRequest_offset
+		}
+	case "FirstBoot":
+		switch field {
+		case "sshKeys":
+			return &fieldInfo_FirstBoot_sshKeys
+		case "userDataId":
+			return &fieldInfo_FirstBoot_userDataId
+		case "copiedVolumes":
+			return &fieldInfo_FirstBoot_copiedVolumes
+		case "newVolumes":
+			return &fieldInfo_FirstBoot_newVolumes
+		}
+	case "FollowProjectPayload":
+		switch field {
+		case "following":
+			return &fieldInfo_FollowProjectPayload_following
+		case "revision":
+			return &fieldInfo_FollowProjectPayload_revision
+		}
+	case "FollowedTag":
+		switch field {
+		case "reference":
+			return &fieldInfo_FollowedTag_reference
+		case "apps":
+			return &fieldInfo_FollowedTag_apps
+		case "running":
+			return &fieldInfo_FollowedTag_running
+		case "latest":
+			return &fieldInfo_FollowedTag_latest
+		case "rejected":
+			return &fieldInfo_FollowedTag_rejected
+		}
+	case "ForgetNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_ForgetNodePayload_node
+		case "revision":
+			return &fieldInfo_ForgetNodePayload_revision
+		}
+	case "Forwarding":
+		switch field {
+		case "mode":
+			return &fieldInfo_Forwarding_mode
+		case "routers":
+			return &fieldInfo_Forwarding_routers
+		case "notice":
+			return &fieldInfo_Forwarding_notice
+		}
+	case "GitCommit":
+		switch field {
+		case "hash":
+			return &fieldInfo_GitCommit_hash
+		case "subject":
+			return &fieldInfo_GitCommit_subject
+		case "clean":
+			return &fieldInfo_GitCommit_clean
+		}
+	case "GrantAccessKeyPayload":
+		switch field {
+		case "accessKey":
+			return &fieldInfo_GrantAccessKeyPayload_accessKey
+		case "revision":
+			return &fieldInfo_GrantAccessKeyPayload_revision
+		}
+	case "Hardware":
+		switch field {
+		case "cpuCount":
+			return &fieldInfo_Hardware_cpuCount
+		case "memoryMb":
+			return &fieldInfo_Hardware_memoryMb
+		case "diskMb":
+			return &fieldInfo_Hardware_diskMb
+		case "diskUsedMb":
+			return &fieldInfo_Hardware_diskUsedMb
+		}
+	case "HealthChange":
+		switch field {
+		case "type":
+			return &fieldInfo_HealthChange_type
+		case "kind":
+			return &fieldInfo_HealthChange_kind
+		case "name":
+			return &fieldInfo_HealthChange_name
+		case "severity":
+			return &fieldInfo_HealthChange_severity
+		case "reason":
+			return &fieldInfo_HealthChange_reason
+		case "status":
+			return &fieldInfo_HealthChange_status
+		case "previousStatus":
+			return &fieldInfo_HealthChange_previousStatus
+		case "objectId":
+			return &fieldInfo_HealthChange_objectId
+		case "cursor":
+			return &fieldInfo_HealthChange_cursor
+		case "left":
+			return &fieldInfo_HealthChange_left
+		case "derived":
+			return &fieldInfo_HealthChange_derived
+		case "node":
+			return &fieldInfo_HealthChange_node
+		case "instance":
+			return &fieldInfo_HealthChange_instance
+		case "service":
+			return &fieldInfo_HealthChange_service
+		case "revision":
+			return &fieldInfo_HealthChange_revision
+		case "at":
+			return &fieldInfo_HealthChange_at
+		case "actor":
+			return &fieldInfo_HealthChange_actor
+		case "actorKey":
+			return &fieldInfo_HealthChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_HealthChange_actorAddr
+		case "condition":
+			return &fieldInfo_HealthChange_condition
+		case "problem":
+			return &fieldInfo_HealthChange_problem
+		case "app":
+			return &fieldInfo_HealthChange_app
+		}
+	case "HeartbeatPayload":
+		switch field {
+		case "nextBeatIn":
+			return &fieldInfo_HeartbeatPayload_nextBeatIn
+		case "epoch":
+			return &fieldInfo_HeartbeatPayload_epoch
+		case "desiredRevision":
+			return &fieldInfo_HeartbeatPayload_desiredRevision
+		case "reportSequence":
+			return &fieldInfo_HeartbeatPayload_reportSequence
+		case "peers":
+			return &fieldInfo_HeartbeatPayload_peers
+		}
+	case "Hook":
+		switch field {
+		case "command":
+			return &fieldInfo_Hook_command
+		case "user":
+			return &fieldInfo_Hook_user
+		case "dir":
+			return &fieldInfo_Hook_dir
+		case "envPrefix":
+			return &fieldInfo_Hook_envPrefix
+		}
+	case "Host":
+		switch field {
+		case "id":
+			return &fieldInfo_Host_id
+		case "name":
+			return &fieldInfo_Host_name
+		case "path":
+			return &fieldInfo_Host_path
+		case "appId":
+			return &fieldInfo_Host_appId
+		case "appName":
+			return &fieldInfo_Host_appName
+		case "port":
+			return &fieldInfo_Host_port
+		case "protocol":
+			return &fieldInfo_Host_protocol
+		case "stripPath":
+			return &fieldInfo_Host_stripPath
+		case "redirectTo":
+			return &fieldInfo_Host_redirectTo
+		case "allowHttp":
+			return &fieldInfo_Host_allowHttp
+		case "users":
+			return &fieldInfo_Host_users
+		case "allowFrom":
+			return &fieldInfo_Host_allowFrom
+		case "headers":
+			return &fieldInfo_Host_headers
+		case "redirects":
+			return &fieldInfo_Host_redirects
+		case "rateLimit":
+			return &fieldInfo_Host_rateLimit
+		case "rateBurst":
+			return &fieldInfo_Host_rateBurst
+		case "forwardAuth":
+			return &fieldInfo_Host_forwardAuth
+		case "authHeaders":
+			return &fieldInfo_Host_authHeaders
+		case "withheld":
+			return &fieldInfo_Host_withheld
+		case "waived":
+			return &fieldInfo_Host_waived
+		case "pinned":
+			return &fieldInfo_Host_pinned
+		case "url":
+			return &fieldInfo_Host_url
+		case "status":
+			return &fieldInfo_Host_status
+		case "statusReason":
+			return &fieldInfo_Host_statusReason
+		case "certificate":
+			return &fieldInfo_Host_certificate
+		case "inProject":
+			return &fieldInfo_Host_inProject
+		case "ofApp":
+			return &fieldInfo_Host_ofApp
+		case "instanceId":
+			return &fieldInfo_Host_instanceId
+		case "ofInstance":
+			return &fieldInfo_Host_ofInstance
+		case "changes":
+			return &fieldInfo_Host_changes
+		case "public":
+			return &fieldInfo_Host_public
+		case "sticky":
+			return &fieldInfo_Host_sticky
+		case "noCompression":
+			return &fieldInfo_Host_noCompression
+		case "requestGrace":
+			return &fieldInfo_Host_requestGrace
+		case "state":
+			return &fieldInfo_Host_state
+		case "stateReason":
+			return &fieldInfo_Host_stateReason
+		case "frontPageNote":
+			return &fieldInfo_Host_frontPageNote
+		case "severity":
+			return &fieldInfo_Host_severity
+		case "settingsVersion":
+			return &fieldInfo_Host_settingsVersion
+		}
+	case "HostCertificate":
+		switch field {
+		case "name":
+			return &fieldInfo_HostCertificate_name
+		case "names":
+			return &fieldInfo_HostCertificate_names
+		case "source":
+			return &fieldInfo_HostCertificate_source
+		case "issuer":
+			return &fieldInfo_HostCertificate_issuer
+		case "serial":
+			return &fieldInfo_HostCertificate_serial
+		case "notAfter":
+			return &fieldInfo_HostCertificate_notAfter
+		case "renewAt":
+			return &fieldInfo_HostCertificate_renewAt
+		case "problem":
+			return &fieldInfo_HostCertificate_problem
+		case "retryAt":
+			return &fieldInfo_HostCertificate_retryAt
+		case "state":
+			return &fieldInfo_HostCertificate_state
+		case "severity":
+			return &fieldInfo_HostCertificate_severity
+		}
+	case "HostCertificateConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_HostCertificateConnection_edges
+		case "nodes":
+			return &fieldInfo_HostCertificateConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_HostCertificateConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_HostCertificateConnection_totalCount
+		}
+	case "HostCertificateEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_HostCertificateEdge_cursor
+		case "node":
+			return &fieldInfo_HostCertificateEdge_node
+		}
+	case "HostChange":
+		switch field {
+		case "type":
+			return &fieldInfo_HostChange_type
+		case "cursor":
+			return &fieldInfo_HostChange_cursor
+		case "revision":
+			return &fieldInfo_HostChange_revision
+		case "at":
+			return &fieldInfo_HostChange_at
+		case "kind":
+			return &fieldInfo_HostChange_kind
+		case "objectId":
+			return &fieldInfo_HostChange_objectId
+		case "reason":
+			return &fieldInfo_HostChange_reason
+		case "actor":
+			return &fieldInfo_HostChange_actor
+		case "actorKey":
+			return &fieldInfo_HostChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_HostChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_HostChange_previousStatus
+		case "status":
+			return &fieldInfo_HostChange_status
+		case "left":
+			return &fieldInfo_HostChange_left
+		case "host":
+			return &fieldInfo_HostChange_host
+		case "certificate":
+			return &fieldInfo_HostChange_certificate
+		}
+	case "HostConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_HostConnection_edges
+		case "nodes":
+			return &fieldInfo_HostConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_HostConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_HostConnection_totalCount
+		}
+	case "HostEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_HostEdge_cursor
+		case "node":
+			return &fieldInfo_HostEdge_node
+		}
+	case "Image":
+		switch field {
+		case "id":
+			return &fieldInfo_Image_id
+		case "name":
+			return &fieldInfo_Image_name
+		case "digest":
+			return &fieldInfo_Image_digest
+		case "size":
+			return &fieldInfo_Image_size
+		case "sharedSize":
+			return &fieldInfo_Image_sharedSize
+		case "complete":
+			return &fieldInfo_Image_complete
+		case "oci":
+			return &fieldInfo_Image_oci
+		case "unpackedSize":
+			return &fieldInfo_Image_unpackedSize
+		case "entries":
+			return &fieldInfo_Image_entries
+		case "boot":
+			return &fieldInfo_Image_boot
+		case "source":
+			return &fieldInfo_Image_source
+		case "importedAt":
+			return &fieldInfo_Image_importedAt
+		case "revision":
+			return &fieldInfo_Image_revision
+		case "usedByApps":
+			return &fieldInfo_Image_usedByApps
+		case "usedByJobs":
+			return &fieldInfo_Image_usedByJobs
+		case "changes":
+			return &fieldInfo_Image_changes
+		}
+	case "ImageConfig":
+		switch field {
+		case "entrypoint":
+			return &fieldInfo_ImageConfig_entrypoint
+		case "command":
+			return &fieldInfo_ImageConfig_command
+		case "envNames":
+			return &fieldInfo_ImageConfig_envNames
+		case "user":
+			return &fieldInfo_ImageConfig_user
+		case "dir":
+			return &fieldInfo_ImageConfig_dir
+		case "stopSignal":
+			return &fieldInfo_ImageConfig_stopSignal
+		case "ports":
+			return &fieldInfo_ImageConfig_ports
+		case "volumes":
+			return &fieldInfo_ImageConfig_volumes
+		case "labels":
+			return &fieldInfo_ImageConfig_labels
+		case "check":
+			return &fieldInfo_ImageConfig_check
+		}
+	case "ImageConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_ImageConnection_edges
+		case "nodes":
+			return &fieldInfo_ImageConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_ImageConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_ImageConnection_totalCount
+		}
+	case "ImageEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_ImageEdge_cursor
+		case "node":
+			return &fieldInfo_ImageEdge_node
+		}
+	case "ImageLayer":
+		switch field {
+		case "digest":
+			return &fieldInfo_ImageLayer_digest
+		case "size":
+			return &fieldInfo_ImageLayer_size
+		}
+	case "ImagePort":
+		switch field {
+		case "port":
+			return &fieldInfo_ImagePort_port
+		case "protocol":
+			return &fieldInfo_ImagePort_protocol
+		}
+	case "ImagePull":
+		switch field {
+		case "id":
+			return &fieldInfo_ImagePull_id
+		case "reference":
+			return &fieldInfo_ImagePull_reference
+		case "bytes":
+			return &fieldInfo_ImagePull_bytes
+		case "total":
+			return &fieldInfo_ImagePull_total
+		case "problem":
+			return &fieldInfo_ImagePull_problem
+		case "image":
+			return &fieldInfo_ImagePull_image
+		}
+	case "ImageTag":
+		switch field {
+		case "digest":
+			return &fieldInfo_ImageTag_digest
+		case "problem":
+			return &fieldInfo_ImageTag_problem
+		}
+	case "ImportVolumePayload":
+		switch field {
+		case "job":
+			return &fieldInfo_ImportVolumePayload_job
+		case "revision":
+			return &fieldInfo_ImportVolumePayload_revision
+		}
+	case "Ingress":
+		switch field {
+		case "nodes":
+			return &fieldInfo_Ingress_nodes
+		case "internalRoot":
+			return &fieldInfo_Ingress_internalRoot
+		case "acmeDirectory":
+			return &fieldInfo_Ingress_acmeDirectory
+		}
+	case "IngressNode":
+		switch field {
+		case "node":
+			return &fieldInfo_IngressNode_node
+		case "addr":
+			return &fieldInfo_IngressNode_addr
+		case "httpPort":
+			return &fieldInfo_IngressNode_httpPort
+		case "httpsPort":
+			return &fieldInfo_IngressNode_httpsPort
+		case "serving":
+			return &fieldInfo_IngressNode_serving
+		case "reason":
+			return &fieldInfo_IngressNode_reason
+		}
+	case "InputFile":
+		switch field {
+		case "name":
+			return &fieldInfo_InputFile_name
+		case "kind":
+			return &fieldInfo_InputFile_kind
+		case "tracked":
+			return &fieldInfo_InputFile_tracked
+		}
+	case "Instance":
+		switch field {
+		case "id":
+			return &fieldInfo_Instance_id
+		case "name":
+			return &fieldInfo_Instance_name
+		case "status":
+			return &fieldInfo_Instance_status
+		case "severity":
+			return &fieldInfo_Instance_severity
+		case "reason":
+			return &fieldInfo_Instance_reason
+		case "why":
+			return &fieldInfo_Instance_why
+		case "addr":
+			return &fieldInfo_Instance_addr
+		case "node":
+			return &fieldInfo_Instance_node
+		case "nodeId":
+			return &fieldInfo_Instance_nodeId
+		case "labels":
+			return &fieldInfo_Instance_labels
+		case "services":
+			return &fieldInfo_Instance_services
+		case "type":
+			return &fieldInfo_Instance_type
+		case "cpuLimit":
+			return &fieldInfo_Instance_cpuLimit
+		case "memLimitMb":
+			return &fieldInfo_Instance_memLimitMb
+		case "diskLimitMb":
+			return &fieldInfo_Instance_diskLimitMb
+		case "nextSize":
+			return &fieldInfo_Instance_nextSize
+		case "usage":
+			return &fieldInfo_Instance_usage
+		case "baseImage":
+			return &fieldInfo_Instance_baseImage
+		case "imageDigest":
+			return &fieldInfo_Instance_imageDigest
+		case "command":
+			return &fieldInfo_Instance_command
+		case "entrypoint":
+			return &fieldInfo_Instance_entrypoint
+		case "envNames":
+			return &fieldInfo_Instance_envNames
+		case "nodeSelector":
+			return &fieldInfo_Instance_nodeSelector
+		case "restart":
+			return &fieldInfo_Instance_restart
+		case "stopGrace":
+			return &fieldInfo_Instance_stopGrace
+		case "protected":
+			return &fieldInfo_Instance_protected
+		case "ephemeral":
+			return &fieldInfo_Instance_ephemeral
+		case "maxLifetime":
+			return &fieldInfo_Instance_maxLifetime
+		case "settingsVersion":
+			return &fieldInfo_Instance_settingsVersion
+		case "volumes":
+			return &fieldInfo_Instance_volumes
+		case "rootVolume":
+			return &fieldInfo_Instance_rootVolume
+		case "ownedVolumeNames":
+			return &fieldInfo_Instance_ownedVolumeNames
+		case "userNamespace":
+			return &fieldInfo_Instance_userNamespace
+		case "capabilities":
+			return &fieldInfo_Instance_capabilities
+		case "nesting":
+			return &fieldInfo_Instance_nesting
+		case "sshKeys":
+			return &fieldInfo_Instance_sshKeys
+		case "hasUserData":
+			return &fieldInfo_Instance_hasUserData
+		case "userDataStatus":
+			return &fieldInfo_Instance_userDataStatus
+		case "userDataFailedUnit":
+			return &fieldInfo_Instance_userDataFailedUnit
+		case "desired":
+			return &fieldInfo_Instance_desired
+		case "statusReason":
+			return &fieldInfo_Instance_statusReason
+		case "reasonCode":
+			return &fieldInfo_Instance_reasonCode
+		case "warnings":
+			return &fieldInfo_Instance_warnings
+		case "pendingBecause":
+			return &fieldInfo_Instance_pendingBecause
+		case "queueDeadline":
+			return &fieldInfo_Instance_queueDeadline
+		case "expiresAt":
+			return &fieldInfo_Instance_expiresAt
+		case "drainUntil":
+			return &fieldInfo_Instance_drainUntil
+		case "restarts":
+			return &fieldInfo_Instance_restarts
+		case "restartAt":
+			return &fieldInfo_Instance_restartAt
+		case "generation":
+			return &fieldInfo_Instance_generation
+		case "machine":
+			return &fieldInfo_Instance_machine
+		case "rescue":
+			return &fieldInfo_Instance_rescue
+		case "pid":
+			return &fieldInfo_Instance_pid
+		case "exitCode":
+			return &fieldInfo_Instance_exitCode
+		case "output":
+			return &fieldInfo_Instance_output
+		case "createdAt":
+			return &fieldInfo_Instance_createdAt
+		case "startedAt":
+			return &fieldInfo_Instance_startedAt
+		case "endedAt":
+			return &fieldInfo_Instance_endedAt
+		case "terminatedAt":
+			return &fieldInfo_Instance_terminatedAt
+		case "revision":
+			return &fieldInfo_Instance_revision
+		case "changes":
+			return &fieldInfo_Instance_changes
+		case "reservation":
+			return &fieldInfo_Instance_reservation
+		case "resumes":
+			return &fieldInfo_Instance_resumes
+		case "hosts":
+			return &fieldInfo_Instance_hosts
+		case "usedImage":
+			return &fieldInfo_Instance_usedImage
+		case "move":
+			return &fieldInfo_Instance_move
+		case "inProject":
+			return &fieldInfo_Instance_inProject
+		}
+	case "InstanceChange":
+		switch field {
+		case "type":
+			return &fieldInfo_InstanceChange_type
+		case "cursor":
+			return &fieldInfo_InstanceChange_cursor
+		case "revision":
+			return &fieldInfo_InstanceChange_revision
+		case "at":
+			return &fieldInfo_InstanceChange_at
+		case "kind":
+			return &fieldInfo_InstanceChange_kind
+		case "objectId":
+			return &fieldInfo_InstanceChange_objectId
+		case "reason":
+			return &fieldInfo_InstanceChange_reason
+		case "actor":
+			return &fieldInfo_InstanceChange_actor
+		case "actorKey":
+			return &fieldInfo_InstanceChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_InstanceChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_InstanceChange_previousStatus
+		case "status":
+			return &fieldInfo_InstanceChange_status
+		case "left":
+			return &fieldInfo_InstanceChange_left
+		case "instance":
+			return &fieldInfo_InstanceChange_instance
+		}
+	case "InstanceConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_InstanceConnection_edges
+		case "nodes":
+			return &fieldInfo_InstanceConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_InstanceConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_InstanceConnection_totalCount
+		}
+	case "InstanceEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_InstanceEdge_cursor
+		case "node":
+			return &fieldInfo_InstanceEdge_node
+		}
+	case "InstancePlan":
+		switch field {
+		case "instances":
+			return &fieldInfo_InstancePlan_instances
+		case "warnings":
+			return &fieldInfo_InstancePlan_warnings
+		}
+	case "InstanceRoot":
+		switch field {
+		case "volume":
+			return &fieldInfo_InstanceRoot_volume
+		case "fill":
+			return &fieldInfo_InstanceRoot_fill
+		case "new":
+			return &fieldInfo_InstanceRoot_new
+		}
+	case "InstanceTypeInfo":
+		switch field {
+		case "type":
+			return &fieldInfo_InstanceTypeInfo_type
+		case "cpuLimit":
+			return &fieldInfo_InstanceTypeInfo_cpuLimit
+		case "memLimitMb":
+			return &fieldInfo_InstanceTypeInfo_memLimitMb
+		}
+	case "IsolateProjectPayload":
+		switch field {
+		case "project":
+			return &fieldInfo_IsolateProjectPayload_project
+		case "revision":
+			return &fieldInfo_IsolateProjectPayload_revision
+		}
+	case "Job":
+		switch field {
+		case "id":
+			return &fieldInfo_Job_id
+		case "name":
+			return &fieldInfo_Job_name
+		case "project":
+			return &fieldInfo_Job_project
+		case "app":
+			return &fieldInfo_Job_app
+		case "image":
+			return &fieldInfo_Job_image
+		case "command":
+			return &fieldInfo_Job_command
+		case "user":
+			return &fieldInfo_Job_user
+		case "schedule":
+			return &fieldInfo_Job_schedule
+		case "timeZone":
+			return &fieldInfo_Job_timeZone
+		case "timeLimit":
+			return &fieldInfo_Job_timeLimit
+		case "startWithin":
+			return &fieldInfo_Job_startWithin
+		case "retries":
+			return &fieldInfo_Job_retries
+		case "overlap":
+			return &fieldInfo_Job_overlap
+		case "cpuLimit":
+			return &fieldInfo_Job_cpuLimit
+		case "memLimitMb":
+			return &fieldInfo_Job_memLimitMb
+		case "userNamespace":
+			return &fieldInfo_Job_userNamespace
+		case "volumes":
+			return &fieldInfo_Job_volumes
+		case "secrets":
+			return &fieldInfo_Job_secrets
+		case "secretEnv":
+			return &fieldInfo_Job_secretEnv
+		case "envNames":
+			return &fieldInfo_Job_envNames
+		case "applied":
+			return &fieldInfo_Job_applied
+		case "createdAt":
+			return &fieldInfo_Job_createdAt
+		case "nextAt":
+			return &fieldInfo_Job_nextAt
+		case "nextTimes":
+			return &fieldInfo_Job_nextTimes
+		case "runCount":
+			return &fieldInfo_Job_runCount
+		case "lastRun":
+			return &fieldInfo_Job_lastRun
+		case "runs":
+			return &fieldInfo_Job_runs
+		case "warnings":
+			return &fieldInfo_Job_warnings
+		case "inProject":
+			return &fieldInfo_Job_inProject
+		case "ofApp":
+			return &fieldInfo_Job_ofApp
+		case "usedImage":
+			return &fieldInfo_Job_usedImage
+		case "usedSecrets":
+			return &fieldInfo_Job_usedSecrets
+		case "usedVolumes":
+			return &fieldInfo_Job_usedVolumes
+		case "changes":
+			return &fieldInfo_Job_changes
+		case "settingsVersion":
+			return &fieldInfo_Job_settingsVersion
+		}
+	case "JobChange":
+		switch field {
+		case "type":
+			return &fieldInfo_JobChange_type
+		case "cursor":
+			return &fieldInfo_JobChange_cursor
+		case "revision":
+			return &fieldInfo_JobChange_revision
+		case "at":
+			return &fieldInfo_JobChange_at
+		case "kind":
+			return &fieldInfo_JobChange_kind
+		case "objectId":
+			return &fieldInfo_JobChange_objectId
+		case "reason":
+			return &fieldInfo_JobChange_reason
+		case "actor":
+			return &fieldInfo_JobChange_actor
+		case "actorKey":
+			return &fieldInfo_JobChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_JobChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_JobChange_previousStatus
+		case "status":
+			return &fieldInfo_JobChange_status
+		case "left":
+			return &fieldInfo_JobChange_left
+		case "job":
+			return &fieldInfo_JobChange_job
+		case "run":
+			return &fieldInfo_JobChange_run
+		}
+	case "JobConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_JobConnection_edges
+		case "nodes":
+			return &fieldInfo_JobConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_JobConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_JobConnection_totalCount
+		}
+	case "JobEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_JobEdge_cursor
+		case "node":
+			return &fieldInfo_JobEdge_node
+		}
+	case "JobRun":
+		switch field {
+		case "id":
+			return &fieldInfo_JobRun_id
+		case "job":
+			return &fieldInfo_JobRun_job
+		case "number":
+			return &fieldInfo_JobRun_number
+		case "status":
+			return &fieldInfo_JobRun_status
+		case "statusReason":
+			return &fieldInfo_JobRun_statusReason
+		case "actor":
+			return &fieldInfo_JobRun_actor
+		case "dueAt":
+			return &fieldInfo_JobRun_dueAt
+		case "times":
+			return &fieldInfo_JobRun_times
+		case "attempts":
+			return &fieldInfo_JobRun_attempts
+		case "startedAt":
+			return &fieldInfo_JobRun_startedAt
+		case "endedAt":
+			return &fieldInfo_JobRun_endedAt
+		case "retryAt":
+			return &fieldInfo_JobRun_retryAt
+		case "serviceId":
+			return &fieldInfo_JobRun_serviceId
+		case "nodeId":
+			return &fieldInfo_JobRun_nodeId
+		case "exitCode":
+			return &fieldInfo_JobRun_exitCode
+		case "ofJob":
+			return &fieldInfo_JobRun_ofJob
+		case "service":
+			return &fieldInfo_JobRun_service
+		case "node":
+			return &fieldInfo_JobRun_node
+		}
+	case "JobVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_JobVolume_name
+		case "backup":
+			return &fieldInfo_JobVolume_backup
+		case "dataAt":
+			return &fieldInfo_JobVolume_dataAt
+		case "as":
+			return &fieldInfo_JobVolume_as
+		case "keptAs":
+			return &fieldInfo_JobVolume_keptAs
+		case "temporary":
+			return &fieldInfo_JobVolume_temporary
+		case "volumeId":
+			return &fieldInfo_JobVolume_volumeId
+		case "caution":
+			return &fieldInfo_JobVolume_caution
+		case "projectVersion":
+			return &fieldInfo_JobVolume_projectVersion
+		case "examine":
+			return &fieldInfo_JobVolume_examine
+		case "keep":
+			return &fieldInfo_JobVolume_keep
+		case "keepDays":
+			return &fieldInfo_JobVolume_keepDays
+		case "provenance":
+			return &fieldInfo_JobVolume_provenance
+		}
+	case "JoinNodePayload":
+		switch field {
+		case "nodeUid":
+			return &fieldInfo_JoinNodePayload_nodeUid
+		case "key":
+			return &fieldInfo_JoinNodePayload_key
+		case "certificate":
+			return &fieldInfo_JoinNodePayload_certificate
+		case "ca":
+			return &fieldInfo_JoinNodePayload_ca
+		case "revision":
+			return &fieldInfo_JoinNodePayload_revision
+		}
+	case "JoinToken":
+		switch field {
+		case "id":
+			return &fieldInfo_JoinToken_id
+		case "role":
+			return &fieldInfo_JoinToken_role
+		case "labels":
+			return &fieldInfo_JoinToken_labels
+		case "server":
+			return &fieldInfo_JoinToken_server
+		case "uses":
+			return &fieldInfo_JoinToken_uses
+		case "used":
+			return &fieldInfo_JoinToken_used
+		case "createdAt":
+			return &fieldInfo_JoinToken_createdAt
+		case "createdBy":
+			return &fieldInfo_JoinToken_createdBy
+		case "expiresAt":
+			return &fieldInfo_JoinToken_expiresAt
+		case "grants":
+			return &fieldInfo_JoinToken_grants
+		}
+	case "KeptVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_KeptVolume_name
+		case "node":
+			return &fieldInfo_KeptVolume_node
+		}
+	case "KeyScope":
+		switch field {
+		case "nodes":
+			return &fieldInfo_KeyScope_nodes
+		case "clusters":
+			return &fieldInfo_KeyScope_clusters
+		case "services":
+			return &fieldInfo_KeyScope_services
+		case "project":
+			return &fieldInfo_KeyScope_project
+		case "grants":
+			return &fieldInfo_KeyScope_grants
+		case "warnings":
+			return &fieldInfo_KeyScope_warnings
+		}
+	case "LabelInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_LabelInstancePayload_instance
+		case "revision":
+			return &fieldInfo_LabelInstancePayload_revision
+		}
+	case "LabelNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_LabelNodePayload_node
+		case "revision":
+			return &fieldInfo_LabelNodePayload_revision
+		}
+	case "LaunchInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_LaunchInstancePayload_instance
+		case "created":
+			return &fieldInfo_LaunchInstancePayload_created
+		case "differences":
+			return &fieldInfo_LaunchInstancePayload_differences
+		case "warnings":
+			return &fieldInfo_LaunchInstancePayload_warnings
+		case "revision":
+			return &fieldInfo_LaunchInstancePayload_revision
+		}
+	case "LaunchOneOffPayload":
+		switch field {
+		case "service":
+			return &fieldInfo_LaunchOneOffPayload_service
+		case "revision":
+			return &fieldInfo_LaunchOneOffPayload_revision
+		case "backupJobs":
+			return &fieldInfo_LaunchOneOffPayload_backupJobs
+		case "warnings":
+			return &fieldInfo_LaunchOneOffPayload_warnings
+		}
+	case "LeftVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_LeftVolume_name
+		case "deleted":
+			return &fieldInfo_LeftVolume_deleted
+		case "reason":
+			return &fieldInfo_LeftVolume_reason
+		}
+	case "LeftoverBackups":
+		switch field {
+		case "id":
+			return &fieldInfo_LeftoverBackups_id
+		case "volume":
+			return &fieldInfo_LeftoverBackups_volume
+		case "line":
+			return &fieldInfo_LeftoverBackups_line
+		case "former":
+			return &fieldInfo_LeftoverBackups_former
+		case "size":
+			return &fieldInfo_LeftoverBackups_size
+		case "keptBecause":
+			return &fieldInfo_LeftoverBackups_keptBecause
+		}
+	case "Link":
+		switch field {
+		case "kind":
+			return &fieldInfo_Link_kind
+		case "status":
+			return &fieldInfo_Link_status
+		case "text":
+			return &fieldInfo_Link_text
+		case "advice":
+			return &fieldInfo_Link_advice
+		}
+	case "LogFilter":
+		switch field {
+		case "since":
+			return &fieldInfo_LogFilter_since
+		case "until":
+			return &fieldInfo_LogFilter_until
+		case "release":
+			return &fieldInfo_LogFilter_release
+		case "service":
+			return &fieldInfo_LogFilter_service
+		case "stream":
+			return &fieldInfo_LogFilter_stream
+		case "grep":
+			return &fieldInfo_LogFilter_grep
+		}
+	case "LogLine":
+		switch field {
+		case "time":
+			return &fieldInfo_LogLine_time
+		case "node":
+			return &fieldInfo_LogLine_node
+		case "replica":
+			return &fieldInfo_LogLine_replica
+		case "service":
+			return &fieldInfo_LogLine_service
+		case "release":
+			return &fieldInfo_LogLine_release
+		case "stream":
+			return &fieldInfo_LogLine_stream
+		case "text":
+			return &fieldInfo_LogLine_text
+		}
+	case "LogPiece":
+		switch field {
+		case "text":
+			return &fieldInfo_LogPiece_text
+		case "place":
+			return &fieldInfo_LogPiece_place
+		case "generation":
+			return &fieldInfo_LogPiece_generation
+		case "offset":
+			return &fieldInfo_LogPiece_offset
+		case "skipped":
+			return &fieldInfo_LogPiece_skipped
+		case "incomplete":
+			return &fieldInfo_LogPiece_incomplete
+		case "end":
+			return &fieldInfo_LogPiece_end
+		}
+	case "LogRequest":
+		switch field {
+		case "machine":
+			return &fieldInfo_LogRequest_machine
+		case "process":
+			return &fieldInfo_LogRequest_process
+		case "offset":
+			return &fieldInfo_LogRequest_offset
+		case "tail":
+			return &fieldInfo_LogRequest_tail
+		case "limit":
+			return &fieldInfo_LogRequest_limit
+		case "wait":
+			return &fieldInfo_LogRequest_wait
+		case "acrossStarts":
+			return &fieldInfo_LogRequest_acrossStarts
+		}
+	case "LoginRegistryPayload":
+		switch field {
+		case "login":
+			return &fieldInfo_LoginRegistryPayload_login
+		case "revision":
+			return &fieldInfo_LoginRegistryPayload_revision
+		}
+	case "LogoutRegistryPayload":
+		switch field {
+		case "login":
+			return &fieldInfo_LogoutRegistryPayload_login
+		case "revision":
+			return &fieldInfo_LogoutRegistryPayload_revision
+		}
+	case "Maintenance":
+		switch field {
+		case "id":
+			return &fieldInfo_Maintenance_id
+		case "target":
+			return &fieldInfo_Maintenance_target
+		case "services":
+			return &fieldInfo_Maintenance_services
+		case "reason":
+			return &fieldInfo_Maintenance_reason
+		case "since":
+			return &fieldInfo_Maintenance_since
+		case "until":
+			return &fieldInfo_Maintenance_until
+		case "ofNode":
+			return &fieldInfo_Maintenance_ofNode
+		case "byRegistrar":
+			return &fieldInfo_Maintenance_byRegistrar
+		}
+	case "MaintenanceConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_MaintenanceConnection_edges
+		case "nodes":
+			return &fieldInfo_MaintenanceConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_MaintenanceConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_MaintenanceConnection_totalCount
+		}
+	case "MaintenanceEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_MaintenanceEdge_cursor
+		case "node":
+			return &fieldInfo_MaintenanceEdge_node
+		}
+	case "MaintenanceTarget":
+		switch field {
+		case "serviceId":
+			return &fieldInfo_MaintenanceTarget_serviceId
+		case "nodeId":
+			return &fieldInfo_MaintenanceTarget_nodeId
+		case "selector":
+			return &fieldInfo_MaintenanceTarget_selector
+		}
+	case "Member":
+		switch field {
+		case "dependsOn":
+			return &fieldInfo_Member_dependsOn
+		case "oneShot":
+			return &fieldInfo_Member_oneShot
+		case "waits":
+			return &fieldInfo_Member_waits
+		}
+	case "Move":
+		switch field {
+		case "instance":
+			return &fieldInfo_Move_instance
+		case "name":
+			return &fieldInfo_Move_name
+		case "app":
+			return &fieldInfo_Move_app
+		case "action":
+			return &fieldInfo_Move_action
+		case "node":
+			return &fieldInfo_Move_node
+		case "reason":
+			return &fieldInfo_Move_reason
+		case "reasonCode":
+			return &fieldInfo_Move_reasonCode
+		}
+	case "MoveInstancePayload":
+		switch field {
+		case "move":
+			return &fieldInfo_MoveInstancePayload_move
+		case "revision":
+			return &fieldInfo_MoveInstancePayload_revision
+		}
+	case "MoveProjectPayload":
+		switch field {
+		case "move":
+			return &fieldInfo_MoveProjectPayload_move
+		case "revision":
+			return &fieldInfo_MoveProjectPayload_revision
+		}
+	case "MovedReplica":
+		switch field {
+		case "appId":
+			return &fieldInfo_MovedReplica_appId
+		case "number":
+			return &fieldInfo_MovedReplica_number
+		case "name":
+			return &fieldInfo_MovedReplica_name
+		case "from":
+			return &fieldInfo_MovedReplica_from
+		}
+	case "MovedVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_MovedVolume_name
+		case "from":
+			return &fieldInfo_MovedVolume_from
+		case "size":
+			return &fieldInfo_MovedVolume_size
+		case "keptAs":
+			return &fieldInfo_MovedVolume_keptAs
+		}
+	case "NameMeaning":
+		switch field {
+		case "containerId":
+			return &fieldInfo_NameMeaning_containerId
+		case "similarApps":
+			return &fieldInfo_NameMeaning_similarApps
+		}
+	case "NamedSecret":
+		switch field {
+		case "name":
+			return &fieldInfo_NamedSecret_name
+		case "path":
+			return &fieldInfo_NamedSecret_path
+		case "id":
+			return &fieldInfo_NamedSecret_id
+		case "uid":
+			return &fieldInfo_NamedSecret_uid
+		case "gid":
+			return &fieldInfo_NamedSecret_gid
+		case "mode":
+			return &fieldInfo_NamedSecret_mode
+		}
+	case "Node":
+		switch field {
+		case "id":
+			return &fieldInfo_Node_id
+		case "hostname":
+			return &fieldInfo_Node_hostname
+		case "addr":
+			return &fieldInfo_Node_addr
+		case "status":
+			return &fieldInfo_Node_status
+		case "severity":
+			return &fieldInfo_Node_severity
+		case "reason":
+			return &fieldInfo_Node_reason
+		case "why":
+			return &fieldInfo_Node_why
+		case "labels":
+			return &fieldInfo_Node_labels
+		case "instances":
+			return &fieldInfo_Node_instances
+		case "services":
+			return &fieldInfo_Node_services
+		case "schedulable":
+			return &fieldInfo_Node_schedulable
+		case "drain":
+			return &fieldInfo_Node_drain
+		case "role":
+			return &fieldInfo_Node_role
+		case "cpuCount":
+			return &fieldInfo_Node_cpuCount
+		case "memoryMb":
+			return &fieldInfo_Node_memoryMb
+		case "allocated":
+			return &fieldInfo_Node_allocated
+		case "free":
+			return &fieldInfo_Node_free
+		case "usage":
+			return &fieldInfo_Node_usage
+		case "conditions":
+			return &fieldInfo_Node_conditions
+		case "lastSeen":
+			return &fieldInfo_Node_lastSeen
+		case "statusReason":
+			return &fieldInfo_Node_statusReason
+		case "statusSince":
+			return &fieldInfo_Node_statusSince
+		case "images":
+			return &fieldInfo_Node_images
+		case "features":
+			return &fieldInfo_Node_features
+		case "hostPaths":
+			return &fieldInfo_Node_hostPaths
+		case "diskLimits":
+			return &fieldInfo_Node_diskLimits
+		case "subnet":
+			return &fieldInfo_Node_subnet
+		case "publishAddress":
+			return &fieldInfo_Node_publishAddress
+		case "paths":
+			return &fieldInfo_Node_paths
+		case "uid":
+			return &fieldInfo_Node_uid
+		case "version":
+			return &fieldInfo_Node_version
+		case "port":
+			return &fieldInfo_Node_port
+		case "secure":
+			return &fieldInfo_Node_secure
+		case "incarnation":
+			return &fieldInfo_Node_incarnation
+		case "bootId":
+			return &fieldInfo_Node_bootId
+		case "desiredRevision":
+			return &fieldInfo_Node_desiredRevision
+		case "registeredAt":
+			return &fieldInfo_Node_registeredAt
+		case "revision":
+			return &fieldInfo_Node_revision
+		case "changes":
+			return &fieldInfo_Node_changes
+		case "volumes":
+			return &fieldInfo_Node_volumes
+		}
+	case "NodeChange":
+		switch field {
+		case "type":
+			return &fieldInfo_NodeChange_type
+		case "cursor":
+			return &fieldInfo_NodeChange_cursor
+		case "revision":
+			return &fieldInfo_NodeChange_revision
+		case "at":
+			return &fieldInfo_NodeChange_at
+		case "kind":
+			return &fieldInfo_NodeChange_kind
+		case "objectId":
+			return &fieldInfo_NodeChange_objectId
+		case "reason":
+			return &fieldInfo_NodeChange_reason
+		case "actor":
+			return &fieldInfo_NodeChange_actor
+		case "actorKey":
+			return &fieldInfo_NodeChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_NodeChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_NodeChange_previousStatus
+		case "status":
+			return &fieldInfo_NodeChange_status
+		case "left":
+			return &fieldInfo_NodeChange_left
+		case "node":
+			return &fieldInfo_NodeChange_node
+		}
+	case "NodeCondition":
+		switch field {
+		case "node":
+			return &fieldInfo_NodeCondition_node
+		case "code":
+			return &fieldInfo_NodeCondition_code
+		case "message":
+			return &fieldInfo_NodeCondition_message
+		case "fix":
+			return &fieldInfo_NodeCondition_fix
+		case "object":
+			return &fieldInfo_NodeCondition_object
+		case "notice":
+			return &fieldInfo_NodeCondition_notice
+		case "since":
+			return &fieldInfo_NodeCondition_since
+		}
+	case "NodeConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_NodeConnection_edges
+		case "nodes":
+			return &fieldInfo_NodeConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_NodeConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_NodeConnection_totalCount
+		}
+	case "NodeEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_NodeEdge_cursor
+		case "node":
+			return &fieldInfo_NodeEdge_node
+		}
+	case "NodePath":
+		switch field {
+		case "to":
+			return &fieldInfo_NodePath_to
+		case "kind":
+			return &fieldInfo_NodePath_kind
+		case "via":
+			return &fieldInfo_NodePath_via
+		case "mtu":
+			return &fieldInfo_NodePath_mtu
+		case "text":
+			return &fieldInfo_NodePath_text
+		}
+	case "NodeRecovery":
+		switch field {
+		case "node":
+			return &fieldInfo_NodeRecovery_node
+		case "parts":
+			return &fieldInfo_NodeRecovery_parts
+		case "leftBehind":
+			return &fieldInfo_NodeRecovery_leftBehind
+		case "warnings":
+			return &fieldInfo_NodeRecovery_warnings
+		case "removalCommands":
+			return &fieldInfo_NodeRecovery_removalCommands
+		}
+	case "OCIImage":
+		switch field {
+		case "reference":
+			return &fieldInfo_OCIImage_reference
+		case "architectures":
+			return &fieldInfo_OCIImage_architectures
+		case "config":
+			return &fieldInfo_OCIImage_config
+		case "layers":
+			return &fieldInfo_OCIImage_layers
+		}
+	case "OpenProjectPayload":
+		switch field {
+		case "project":
+			return &fieldInfo_OpenProjectPayload_project
+		case "revision":
+			return &fieldInfo_OpenProjectPayload_revision
+		}
+	case "Operation":
+		switch field {
+		case "id":
+			return &fieldInfo_Operation_id
+		case "kind":
+			return &fieldInfo_Operation_kind
+		case "subject":
+			return &fieldInfo_Operation_subject
+		case "project":
+			return &fieldInfo_Operation_project
+		case "summary":
+			return &fieldInfo_Operation_summary
+		case "step":
+			return &fieldInfo_Operation_step
+		case "progress":
+			return &fieldInfo_Operation_progress
+		case "waitsFor":
+			return &fieldInfo_Operation_waitsFor
+		case "actor":
+			return &fieldInfo_Operation_actor
+		case "startedAt":
+			return &fieldInfo_Operation_startedAt
+		case "cancelCommand":
+			return &fieldInfo_Operation_cancelCommand
+		}
+	case "OperationList":
+		switch field {
+		case "operations":
+			return &fieldInfo_OperationList_operations
+		}
+	case "OperationProgress":
+		switch field {
+		case "done":
+			return &fieldInfo_OperationProgress_done
+		case "total":
+			return &fieldInfo_OperationProgress_total
+		case "unit":
+			return &fieldInfo_OperationProgress_unit
+		}
+	case "Origin":
+		switch field {
+		case "inputs":
+			return &fieldInfo_Origin_inputs
+		case "profiles":
+			return &fieldInfo_Origin_profiles
+		}
+	case "Outage":
+		switch field {
+		case "beganAt":
+			return &fieldInfo_Outage_beganAt
+		case "endedAt":
+			return &fieldInfo_Outage_endedAt
+		case "duration":
+			return &fieldInfo_Outage_duration
+		case "reason":
+			return &fieldInfo_Outage_reason
+		}
+	case "Overview":
+		switch field {
+		case "at":
+			return &fieldInfo_Overview_at
+		case "reset":
+			return &fieldInfo_Overview_reset
+		case "cursor":
+			return &fieldInfo_Overview_cursor
+		case "updated":
+			return &fieldInfo_Overview_updated
+		case "removed":
+			return &fieldInfo_Overview_removed
+		case "changes":
+			return &fieldInfo_Overview_changes
+		case "gap":
+			return &fieldInfo_Overview_gap
+		case "accessChanged":
+			return &fieldInfo_Overview_accessChanged
+		case "why":
+			return &fieldInfo_Overview_why
+		}
+	case "PageInfo":
+		switch field {
+		case "hasNextPage":
+			return &fieldInfo_PageInfo_hasNextPage
+		case "hasPreviousPage":
+			return &fieldInfo_PageInfo_hasPreviousPage
+		case "startCursor":
+			return &fieldInfo_PageInfo_startCursor
+		case "endCursor":
+			return &fieldInfo_PageInfo_endCursor
+		}
+	case "ParsedVariables":
+		switch field {
+		case "env":
+			return &fieldInfo_ParsedVariables_env
+		case "notes":
+			return &fieldInfo_ParsedVariables_notes
+		}
+	case "PauseRolloutPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_PauseRolloutPayload_app
+		case "revision":
+			return &fieldInfo_PauseRolloutPayload_revision
+		}
+	case "Peer":
+		switch field {
+		case "id":
+			return &fieldInfo_Peer_id
+		case "addr":
+			return &fieldInfo_Peer_addr
+		case "subnet":
+			return &fieldInfo_Peer_subnet
+		}
+	case "PeerChanges":
+		switch field {
+		case "tag":
+			return &fieldInfo_PeerChanges_tag
+		case "network":
+			return &fieldInfo_PeerChanges_network
+		case "subnet":
+			return &fieldInfo_PeerChanges_subnet
+		case "complete":
+			return &fieldInfo_PeerChanges_complete
+		case "nodes":
+			return &fieldInfo_PeerChanges_nodes
+		case "gone":
+			return &fieldInfo_PeerChanges_gone
+		}
+	case "Peers":
+		switch field {
+		case "tag":
+			return &fieldInfo_Peers_tag
+		case "network":
+			return &fieldInfo_Peers_network
+		case "subnet":
+			return &fieldInfo_Peers_subnet
+		case "nodes":
+			return &fieldInfo_Peers_nodes
+		}
+	case "Placement":
+		switch field {
+		case "replica":
+			return &fieldInfo_Placement_replica
+		case "action":
+			return &fieldInfo_Placement_action
+		case "node":
+			return &fieldInfo_Placement_node
+		case "reason":
+			return &fieldInfo_Placement_reason
+		}
+	case "PlannedApp":
+		switch field {
+		case "name":
+			return &fieldInfo_PlannedApp_name
+		case "action":
+			return &fieldInfo_PlannedApp_action
+		case "reason":
+			return &fieldInfo_PlannedApp_reason
+		case "plan":
+			return &fieldInfo_PlannedApp_plan
+		}
+	case "PlannedHost":
+		switch field {
+		case "host":
+			return &fieldInfo_PlannedHost_host
+		case "port":
+			return &fieldInfo_PlannedHost_port
+		}
+	case "PlannedJob":
+		switch field {
+		case "name":
+			return &fieldInfo_PlannedJob_name
+		case "action":
+			return &fieldInfo_PlannedJob_action
+		case "nextTimes":
+			return &fieldInfo_PlannedJob_nextTimes
+		case "timeZone":
+			return &fieldInfo_PlannedJob_timeZone
+		}
+	case "PlannedVolume":
+		switch field {
+		case "replica":
+			return &fieldInfo_PlannedVolume_replica
+		case "path":
+			return &fieldInfo_PlannedVolume_path
+		case "volume":
+			return &fieldInfo_PlannedVolume_volume
+		case "use":
+			return &fieldInfo_PlannedVolume_use
+		case "sharedWith":
+			return &fieldInfo_PlannedVolume_sharedWith
+		}
+	case "PortMapping":
+		switch field {
+		case "port":
+			return &fieldInfo_PortMapping_port
+		case "target":
+			return &fieldInfo_PortMapping_target
+		case "count":
+			return &fieldInfo_PortMapping_count
+		case "protocol":
+			return &fieldInfo_PortMapping_protocol
+		case "address":
+			return &fieldInfo_PortMapping_address
+		case "assigned":
+			return &fieldInfo_PortMapping_assigned
+		case "public":
+			return &fieldInfo_PortMapping_public
+		}
+	case "ProbeRequest":
+		switch field {
+		case "kind":
+			return &fieldInfo_ProbeRequest_kind
+		case "machine":
+			return &fieldInfo_ProbeRequest_machine
+		case "target":
+			return &fieldInfo_ProbeRequest_target
+		}
+	case "Problem":
+		switch field {
+		case "id":
+			return &fieldInfo_Problem_id
+		case "code":
+			return &fieldInfo_Problem_code
+		case "kind":
+			return &fieldInfo_Problem_kind
+		case "subjectId":
+			return &fieldInfo_Problem_subjectId
+		case "subject":
+			return &fieldInfo_Problem_subject
+		case "project":
+			return &fieldInfo_Problem_project
+		case "severity":
+			return &fieldInfo_Problem_severity
+		case "notice":
+			return &fieldInfo_Problem_notice
+		case "since":
+			return &fieldInfo_Problem_since
+		case "endedAt":
+			return &fieldInfo_Problem_endedAt
+		case "causeId":
+			return &fieldInfo_Problem_causeId
+		case "summary":
+			return &fieldInfo_Problem_summary
+		case "because":
+			return &fieldInfo_Problem_because
+		case "remedies":
+			return &fieldInfo_Problem_remedies
+		}
+	case "Project":
+		switch field {
+		case "id":
+			return &fieldInfo_Project_id
+		case "name":
+			return &fieldInfo_Project_name
+		case "closed":
+			return &fieldInfo_Project_closed
+		case "allowed":
+			return &fieldInfo_Project_allowed
+		case "apps":
+			return &fieldInfo_Project_apps
+		case "networks":
+			return &fieldInfo_Project_networks
+		case "exceptions":
+			return &fieldInfo_Project_exceptions
+		case "applied":
+			return &fieldInfo_Project_applied
+		case "versions":
+			return &fieldInfo_Project_versions
+		case "jobs":
+			return &fieldInfo_Project_jobs
+		case "hosts":
+			return &fieldInfo_Project_hosts
+		case "secrets":
+			return &fieldInfo_Project_secrets
+		case "images":
+			return &fieldInfo_Project_images
+		case "volumes":
+			return &fieldInfo_Project_volumes
+		case "changes":
+			return &fieldInfo_Project_changes
+		case "isolated":
+			return &fieldInfo_Project_isolated
+		case "copy":
+			return &fieldInfo_Project_copy
+		case "copies":
+			return &fieldInfo_Project_copies
+		case "state":
+			return &fieldInfo_Project_state
+		case "stateReason":
+			return &fieldInfo_Project_stateReason
+		case "severity":
+			return &fieldInfo_Project_severity
+		}
+	case "ProjectChange":
+		switch field {
+		case "type":
+			return &fieldInfo_ProjectChange_type
+		case "cursor":
+			return &fieldInfo_ProjectChange_cursor
+		case "revision":
+			return &fieldInfo_ProjectChange_revision
+		case "at":
+			return &fieldInfo_ProjectChange_at
+		case "kind":
+			return &fieldInfo_ProjectChange_kind
+		case "objectId":
+			return &fieldInfo_ProjectChange_objectId
+		case "reason":
+			return &fieldInfo_ProjectChange_reason
+		case "actor":
+			return &fieldInfo_ProjectChange_actor
+		case "actorKey":
+			return &fieldInfo_ProjectChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_ProjectChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_ProjectChange_previousStatus
+		case "status":
+			return &fieldInfo_ProjectChange_status
+		case "left":
+			return &fieldInfo_ProjectChange_left
+		case "project":
+			return &fieldInfo_ProjectChange_project
+		}
+	case "ProjectConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_ProjectConnection_edges
+		case "nodes":
+			return &fieldInfo_ProjectConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_ProjectConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_ProjectConnection_totalCount
+		}
+	case "ProjectCopy":
+		switch field {
+		case "name":
+			return &fieldInfo_ProjectCopy_name
+		case "copyOf":
+			return &fieldInfo_ProjectCopy_copyOf
+		case "version":
+			return &fieldInfo_ProjectCopy_version
+		case "dataAt":
+			return &fieldInfo_ProjectCopy_dataAt
+		case "createdAt":
+			return &fieldInfo_ProjectCopy_createdAt
+		case "expiresAt":
+			return &fieldInfo_ProjectCopy_expiresAt
+		case "actor":
+			return &fieldInfo_ProjectCopy_actor
+		case "purpose":
+			return &fieldInfo_ProjectCopy_purpose
+		case "owner":
+			return &fieldInfo_ProjectCopy_owner
+		case "status":
+			return &fieldInfo_ProjectCopy_status
+		case "statusReason":
+			return &fieldInfo_ProjectCopy_statusReason
+		case "volumes":
+			return &fieldInfo_ProjectCopy_volumes
+		case "severity":
+			return &fieldInfo_ProjectCopy_severity
+		}
+	case "ProjectEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_ProjectEdge_cursor
+		case "node":
+			return &fieldInfo_ProjectEdge_node
+		}
+	case "ProjectFollowing":
+		switch field {
+		case "project":
+			return &fieldInfo_ProjectFollowing_project
+		case "schedule":
+			return &fieldInfo_ProjectFollowing_schedule
+		case "timeZone":
+			return &fieldInfo_ProjectFollowing_timeZone
+		case "apply":
+			return &fieldInfo_ProjectFollowing_apply
+		case "actor":
+			return &fieldInfo_ProjectFollowing_actor
+		case "status":
+			return &fieldInfo_ProjectFollowing_status
+		case "nextAt":
+			return &fieldInfo_ProjectFollowing_nextAt
+		case "lookedAt":
+			return &fieldInfo_ProjectFollowing_lookedAt
+		case "problem":
+			return &fieldInfo_ProjectFollowing_problem
+		case "tags":
+			return &fieldInfo_ProjectFollowing_tags
+		case "updates":
+			return &fieldInfo_ProjectFollowing_updates
+		}
+	case "ProjectMove":
+		switch field {
+		case "id":
+			return &fieldInfo_ProjectMove_id
+		case "project":
+			return &fieldInfo_ProjectMove_project
+		case "to":
+			return &fieldInfo_ProjectMove_to
+		case "from":
+			return &fieldInfo_ProjectMove_from
+		case "status":
+			return &fieldInfo_ProjectMove_status
+		case "statusReason":
+			return &fieldInfo_ProjectMove_statusReason
+		case "replicas":
+			return &fieldInfo_ProjectMove_replicas
+		case "volumes":
+			return &fieldInfo_ProjectMove_volumes
+		case "warnings":
+			return &fieldInfo_ProjectMove_warnings
+		case "transferred":
+			return &fieldInfo_ProjectMove_transferred
+		case "createdAt":
+			return &fieldInfo_ProjectMove_createdAt
+		case "stoppingAt":
+			return &fieldInfo_ProjectMove_stoppingAt
+		case "stoppedAt":
+			return &fieldInfo_ProjectMove_stoppedAt
+		case "switchedAt":
+			return &fieldInfo_ProjectMove_switchedAt
+		case "endedAt":
+			return &fieldInfo_ProjectMove_endedAt
+		case "instance":
+			return &fieldInfo_ProjectMove_instance
+		}
+	case "ProjectMoveChange":
+		switch field {
+		case "type":
+			return &fieldInfo_ProjectMoveChange_type
+		case "cursor":
+			return &fieldInfo_ProjectMoveChange_cursor
+		case "revision":
+			return &fieldInfo_ProjectMoveChange_revision
+		case "at":
+			return &fieldInfo_ProjectMoveChange_at
+		case "kind":
+			return &fieldInfo_ProjectMoveChange_kind
+		case "objectId":
+			return &fieldInfo_ProjectMoveChange_objectId
+		case "reason":
+			return &fieldInfo_ProjectMoveChange_reason
+		case "actor":
+			return &fieldInfo_ProjectMoveChange_actor
+		case "actorKey":
+			return &fieldInfo_ProjectMoveChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_ProjectMoveChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_ProjectMoveChange_previousStatus
+		case "status":
+			return &fieldInfo_ProjectMoveChange_status
+		case "left":
+			return &fieldInfo_ProjectMoveChange_left
+		case "move":
+			return &fieldInfo_ProjectMoveChange_move
+		}
+	case "ProjectNetwork":
+		switch field {
+		case "name":
+			return &fieldInfo_ProjectNetwork_name
+		case "apps":
+			return &fieldInfo_ProjectNetwork_apps
+		}
+	case "ProjectPlan":
+		switch field {
+		case "baseVersion":
+			return &fieldInfo_ProjectPlan_baseVersion
+		case "version":
+			return &fieldInfo_ProjectPlan_version
+		case "rollbackOf":
+			return &fieldInfo_ProjectPlan_rollbackOf
+		case "changed":
+			return &fieldInfo_ProjectPlan_changed
+		case "takesOver":
+			return &fieldInfo_ProjectPlan_takesOver
+		case "closes":
+			return &fieldInfo_ProjectPlan_closes
+		case "apps":
+			return &fieldInfo_ProjectPlan_apps
+		case "jobs":
+			return &fieldInfo_ProjectPlan_jobs
+		case "volumes":
+			return &fieldInfo_ProjectPlan_volumes
+		case "warnings":
+			return &fieldInfo_ProjectPlan_warnings
+		case "backsUp":
+			return &fieldInfo_ProjectPlan_backsUp
+		case "undo":
+			return &fieldInfo_ProjectPlan_undo
+		}
+	case "ProjectUndo":
+		switch field {
+		case "version":
+			return &fieldInfo_ProjectUndo_version
+		case "dataAt":
+			return &fieldInfo_ProjectUndo_dataAt
+		case "status":
+			return &fieldInfo_ProjectUndo_status
+		case "statusReason":
+			return &fieldInfo_ProjectUndo_statusReason
+		case "volumes":
+			return &fieldInfo_ProjectUndo_volumes
+		case "changedSecrets":
+			return &fieldInfo_ProjectUndo_changedSecrets
+		case "actor":
+			return &fieldInfo_ProjectUndo_actor
+		case "createdAt":
+			return &fieldInfo_ProjectUndo_createdAt
+		case "endedAt":
+			return &fieldInfo_ProjectUndo_endedAt
+		case "jobs":
+			return &fieldInfo_ProjectUndo_jobs
+		}
+	case "ProjectVariable":
+		switch field {
+		case "name":
+			return &fieldInfo_ProjectVariable_name
+		case "empty":
+			return &fieldInfo_ProjectVariable_empty
+		case "status":
+			return &fieldInfo_ProjectVariable_status
+		case "updatedAt":
+			return &fieldInfo_ProjectVariable_updatedAt
+		case "updatedBy":
+			return &fieldInfo_ProjectVariable_updatedBy
+		}
+	case "ProjectVariables":
+		switch field {
+		case "variables":
+			return &fieldInfo_ProjectVariables_variables
+		case "pasted":
+			return &fieldInfo_ProjectVariables_pasted
+		case "removed":
+			return &fieldInfo_ProjectVariables_removed
+		}
+	case "ProjectVersion":
+		switch field {
+		case "number":
+			return &fieldInfo_ProjectVersion_number
+		case "apps":
+			return &fieldInfo_ProjectVersion_apps
+		case "rollbackOf":
+			return &fieldInfo_ProjectVersion_rollbackOf
+		case "completed":
+			return &fieldInfo_ProjectVersion_completed
+		case "actor":
+			return &fieldInfo_ProjectVersion_actor
+		case "createdAt":
+			return &fieldInfo_ProjectVersion_createdAt
+		case "commit":
+			return &fieldInfo_ProjectVersion_commit
+		case "origin":
+			return &fieldInfo_ProjectVersion_origin
+		case "verdict":
+			return &fieldInfo_ProjectVersion_verdict
+		}
+	case "PruneBackupsPayload":
+		switch field {
+		case "backups":
+			return &fieldInfo_PruneBackupsPayload_backups
+		case "revision":
+			return &fieldInfo_PruneBackupsPayload_revision
+		}
+	case "PruneImagesPayload":
+		switch field {
+		case "images":
+			return &fieldInfo_PruneImagesPayload_images
+		case "revision":
+			return &fieldInfo_PruneImagesPayload_revision
+		}
+	case "Published":
+		switch field {
+		case "port":
+			return &fieldInfo_Published_port
+		case "protocol":
+			return &fieldInfo_Published_protocol
+		case "address":
+			return &fieldInfo_Published_address
+		}
+	case "PullImagePayload":
+		switch field {
+		case "pull":
+			return &fieldInfo_PullImagePayload_pull
+		case "revision":
+			return &fieldInfo_PullImagePayload_revision
+		}
+	case "Reach":
+		switch field {
+		case "reachable":
+			return &fieldInfo_Reach_reachable
+		case "summary":
+			return &fieldInfo_Reach_summary
+		case "links":
+			return &fieldInfo_Reach_links
+		}
+	case "RecoverAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_RecoverAppPayload_app
+		case "jobs":
+			return &fieldInfo_RecoverAppPayload_jobs
+		case "warnings":
+			return &fieldInfo_RecoverAppPayload_warnings
+		case "revision":
+			return &fieldInfo_RecoverAppPayload_revision
+		}
+	case "RecoverInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_RecoverInstancePayload_instance
+		case "job":
+			return &fieldInfo_RecoverInstancePayload_job
+		case "warnings":
+			return &fieldInfo_RecoverInstancePayload_warnings
+		case "revision":
+			return &fieldInfo_RecoverInstancePayload_revision
+		}
+	case "RecoverNodePayload":
+		switch field {
+		case "recovery":
+			return &fieldInfo_RecoverNodePayload_recovery
+		case "revision":
+			return &fieldInfo_RecoverNodePayload_revision
+		}
+	case "RecoverProjectPayload":
+		switch field {
+		case "apps":
+			return &fieldInfo_RecoverProjectPayload_apps
+		case "jobs":
+			return &fieldInfo_RecoverProjectPayload_jobs
+		case "warnings":
+			return &fieldInfo_RecoverProjectPayload_warnings
+		case "revision":
+			return &fieldInfo_RecoverProjectPayload_revision
+		}
+	case "RecoveredVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_RecoveredVolume_name
+		case "backupAt":
+			return &fieldInfo_RecoveredVolume_backupAt
+		case "to":
+			return &fieldInfo_RecoveredVolume_to
+		}
+	case "RecoveryPart":
+		switch field {
+		case "name":
+			return &fieldInfo_RecoveryPart_name
+		case "instanceId":
+			return &fieldInfo_RecoveryPart_instanceId
+		case "volumes":
+			return &fieldInfo_RecoveryPart_volumes
+		case "obstacle":
+			return &fieldInfo_RecoveryPart_obstacle
+		case "appIds":
+			return &fieldInfo_RecoveryPart_appIds
+		case "jobIds":
+			return &fieldInfo_RecoveryPart_jobIds
+		}
+	case "Refusal":
+		switch field {
+		case "node":
+			return &fieldInfo_Refusal_node
+		case "reason":
+			return &fieldInfo_Refusal_reason
+		case "need":
+			return &fieldInfo_Refusal_need
+		case "have":
+			return &fieldInfo_Refusal_have
+		case "reasonCode":
+			return &fieldInfo_Refusal_reasonCode
+		case "reasonSubject":
+			return &fieldInfo_Refusal_reasonSubject
+		}
+	case "RegisterNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_RegisterNodePayload_node
+		case "server":
+			return &fieldInfo_RegisterNodePayload_server
+		case "remove":
+			return &fieldInfo_RegisterNodePayload_remove
+		case "revision":
+			return &fieldInfo_RegisterNodePayload_revision
+		}
+	case "RegisterPayload":
+		switch field {
+		case "registration":
+			return &fieldInfo_RegisterPayload_registration
+		case "revision":
+			return &fieldInfo_RegisterPayload_revision
+		}
+	case "RegisterServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_RegisterServicePayload_service
+		case "created":
+			return &fieldInfo_RegisterServicePayload_created
+		case "differences":
+			return &fieldInfo_RegisterServicePayload_differences
+		case "revision":
+			return &fieldInfo_RegisterServicePayload_revision
+		}
+	case "Registration":
+		switch field {
+		case "id":
+			return &fieldInfo_Registration_id
+		case "key":
+			return &fieldInfo_Registration_key
+		case "cluster":
+			return &fieldInfo_Registration_cluster
+		case "protocol":
+			return &fieldInfo_Registration_protocol
+		case "service":
+			return &fieldInfo_Registration_service
+		case "address":
+			return &fieldInfo_Registration_address
+		case "port":
+			return &fieldInfo_Registration_port
+		case "priority":
+			return &fieldInfo_Registration_priority
+		case "annotations":
+			return &fieldInfo_Registration_annotations
+		case "ttl":
+			return &fieldInfo_Registration_ttl
+		case "own":
+			return &fieldInfo_Registration_own
+		case "origin":
+			return &fieldInfo_Registration_origin
+		case "owners":
+			return &fieldInfo_Registration_owners
+		case "status":
+			return &fieldInfo_Registration_status
+		case "stale":
+			return &fieldInfo_Registration_stale
+		case "registeredAt":
+			return &fieldInfo_Registration_registeredAt
+		case "revision":
+			return &fieldInfo_Registration_revision
+		case "dnsName":
+			return &fieldInfo_Registration_dnsName
+		}
+	case "RegistrationChange":
+		switch field {
+		case "type":
+			return &fieldInfo_RegistrationChange_type
+		case "cursor":
+			return &fieldInfo_RegistrationChange_cursor
+		case "revision":
+			return &fieldInfo_RegistrationChange_revision
+		case "at":
+			return &fieldInfo_RegistrationChange_at
+		case "kind":
+			return &fieldInfo_RegistrationChange_kind
+		case "objectId":
+			return &fieldInfo_RegistrationChange_objectId
+		case "reason":
+			return &fieldInfo_RegistrationChange_reason
+		case "actor":
+			return &fieldInfo_RegistrationChange_actor
+		case "actorKey":
+			return &fieldInfo_RegistrationChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_RegistrationChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_RegistrationChange_previousStatus
+		case "status":
+			return &fieldInfo_RegistrationChange_status
+		case "left":
+			return &fieldInfo_RegistrationChange_left
+		case "registration":
+			return &fieldInfo_RegistrationChange_registration
+		}
+	case "RegistrationSpec":
+		switch field {
+		case "cluster":
+			return &fieldInfo_RegistrationSpec_cluster
+		case "protocol":
+			return &fieldInfo_RegistrationSpec_protocol
+		case "service":
+			return &fieldInfo_RegistrationSpec_service
+		case "address":
+			return &fieldInfo_RegistrationSpec_address
+		case "port":
+			return &fieldInfo_RegistrationSpec_port
+		case "priority":
+			return &fieldInfo_RegistrationSpec_priority
+		case "annotations":
+			return &fieldInfo_RegistrationSpec_annotations
+		case "ttl":
+			return &fieldInfo_RegistrationSpec_ttl
+		}
+	case "Registrations":
+		switch field {
+		case "entries":
+			return &fieldInfo_Registrations_entries
+		case "complete":
+			return &fieldInfo_Registrations_complete
+		case "asOf":
+			return &fieldInfo_Registrations_asOf
+		case "revision":
+			return &fieldInfo_Registrations_revision
+		}
+	case "RegistryLogin":
+		switch field {
+		case "host":
+			return &fieldInfo_RegistryLogin_host
+		case "username":
+			return &fieldInfo_RegistryLogin_username
+		case "hasCa":
+			return &fieldInfo_RegistryLogin_hasCa
+		case "plainHttp":
+			return &fieldInfo_RegistryLogin_plainHttp
+		}
+	case "Rehearsal":
+		switch field {
+		case "id":
+			return &fieldInfo_Rehearsal_id
+		case "project":
+			return &fieldInfo_Rehearsal_project
+		case "copy":
+			return &fieldInfo_Rehearsal_copy
+		case "status":
+			return &fieldInfo_Rehearsal_status
+		case "result":
+			return &fieldInfo_Rehearsal_result
+		case "statusReason":
+			return &fieldInfo_Rehearsal_statusReason
+		case "apply":
+			return &fieldInfo_Rehearsal_apply
+		case "baseVersion":
+			return &fieldInfo_Rehearsal_baseVersion
+		case "version":
+			return &fieldInfo_Rehearsal_version
+		case "notApplied":
+			return &fieldInfo_Rehearsal_notApplied
+		case "images":
+			return &fieldInfo_Rehearsal_images
+		case "checks":
+			return &fieldInfo_Rehearsal_checks
+		case "dataAt":
+			return &fieldInfo_Rehearsal_dataAt
+		case "copyTime":
+			return &fieldInfo_Rehearsal_copyTime
+		case "controlTime":
+			return &fieldInfo_Rehearsal_controlTime
+		case "updateTime":
+			return &fieldInfo_Rehearsal_updateTime
+		case "migrationTime":
+			return &fieldInfo_Rehearsal_migrationTime
+		case "actor":
+			return &fieldInfo_Rehearsal_actor
+		case "createdAt":
+			return &fieldInfo_Rehearsal_createdAt
+		case "endedAt":
+			return &fieldInfo_Rehearsal_endedAt
+		case "report":
+			return &fieldInfo_Rehearsal_report
+		}
+	case "RehearsalCheck":
+		switch field {
+		case "kind":
+			return &fieldInfo_RehearsalCheck_kind
+		case "app":
+			return &fieldInfo_RehearsalCheck_app
+		case "host":
+			return &fieldInfo_RehearsalCheck_host
+		case "before":
+			return &fieldInfo_RehearsalCheck_before
+		case "after":
+			return &fieldInfo_RehearsalCheck_after
+		case "passed":
+			return &fieldInfo_RehearsalCheck_passed
+		}
+	case "RehearsalFinding":
+		switch field {
+		case "subject":
+			return &fieldInfo_RehearsalFinding_subject
+		case "text":
+			return &fieldInfo_RehearsalFinding_text
+		case "stops":
+			return &fieldInfo_RehearsalFinding_stops
+		}
+	case "RehearsalReport":
+		switch field {
+		case "pages":
+			return &fieldInfo_RehearsalReport_pages
+		case "samePages":
+			return &fieldInfo_RehearsalReport_samePages
+		case "tables":
+			return &fieldInfo_RehearsalReport_tables
+		case "sameTables":
+			return &fieldInfo_RehearsalReport_sameTables
+		case "longestWait":
+			return &fieldInfo_RehearsalReport_longestWait
+		case "findings":
+			return &fieldInfo_RehearsalReport_findings
+		case "notChecked":
+			return &fieldInfo_RehearsalReport_notChecked
+		case "acceptable":
+			return &fieldInfo_RehearsalReport_acceptable
+		}
+	case "RehearseComposePayload":
+		switch field {
+		case "rehearsal":
+			return &fieldInfo_RehearseComposePayload_rehearsal
+		case "revision":
+			return &fieldInfo_RehearseComposePayload_revision
+		}
+	case "RehearseProjectPayload":
+		switch field {
+		case "rehearsal":
+			return &fieldInfo_RehearseProjectPayload_rehearsal
+		case "revision":
+			return &fieldInfo_RehearseProjectPayload_revision
+		}
+	case "Release":
+		switch field {
+		case "id":
+			return &fieldInfo_Release_id
+		case "appId":
+			return &fieldInfo_Release_appId
+		case "number":
+			return &fieldInfo_Release_number
+		case "restartOf":
+			return &fieldInfo_Release_restartOf
+		case "status":
+			return &fieldInfo_Release_status
+		case "statusReason":
+			return &fieldInfo_Release_statusReason
+		case "output":
+			return &fieldInfo_Release_output
+		case "imageDigest":
+			return &fieldInfo_Release_imageDigest
+		case "spec":
+			return &fieldInfo_Release_spec
+		case "reservation":
+			return &fieldInfo_Release_reservation
+		case "envNames":
+			return &fieldInfo_Release_envNames
+		case "beforeDeploy":
+			return &fieldInfo_Release_beforeDeploy
+		case "exclusive":
+			return &fieldInfo_Release_exclusive
+		case "onePerNode":
+			return &fieldInfo_Release_onePerNode
+		case "actor":
+			return &fieldInfo_Release_actor
+		case "createdAt":
+			return &fieldInfo_Release_createdAt
+		case "temporaryVolumes":
+			return &fieldInfo_Release_temporaryVolumes
+		case "sharedVolumes":
+			return &fieldInfo_Release_sharedVolumes
+		case "publicPorts":
+			return &fieldInfo_Release_publicPorts
+		case "changes":
+			return &fieldInfo_Release_changes
+		}
+	case "ReleaseBrakePayload":
+		switch field {
+		case "brake":
+			return &fieldInfo_ReleaseBrakePayload_brake
+		case "revision":
+			return &fieldInfo_ReleaseBrakePayload_revision
+		}
+	case "ReleaseSpec":
+		switch field {
+		case "image":
+			return &fieldInfo_ReleaseSpec_image
+		case "cpuLimit":
+			return &fieldInfo_ReleaseSpec_cpuLimit
+		case "memLimitMb":
+			return &fieldInfo_ReleaseSpec_memLimitMb
+		case "diskLimitMb":
+			return &fieldInfo_ReleaseSpec_diskLimitMb
+		case "volumes":
+			return &fieldInfo_ReleaseSpec_volumes
+		case "capabilities":
+			return &fieldInfo_ReleaseSpec_capabilities
+		case "labels":
+			return &fieldInfo_ReleaseSpec_labels
+		case "nodeId":
+			return &fieldInfo_ReleaseSpec_nodeId
+		case "nodeSelector":
+			return &fieldInfo_ReleaseSpec_nodeSelector
+		case "deployUrl":
+			return &fieldInfo_ReleaseSpec_deployUrl
+		case "sha256":
+			return &fieldInfo_ReleaseSpec_sha256
+		case "command":
+			return &fieldInfo_ReleaseSpec_command
+		case "user":
+			return &fieldInfo_ReleaseSpec_user
+		case "dir":
+			return &fieldInfo_ReleaseSpec_dir
+		case "stopSignal":
+			return &fieldInfo_ReleaseSpec_stopSignal
+		case "port":
+			return &fieldInfo_ReleaseSpec_port
+		case "ports":
+			return &fieldInfo_ReleaseSpec_ports
+		case "checks":
+			return &fieldInfo_ReleaseSpec_checks
+		case "restart":
+			return &fieldInfo_ReleaseSpec_restart
+		case "registerWhenStable":
+			return &fieldInfo_ReleaseSpec_registerWhenStable
+		case "requireReachable":
+			return &fieldInfo_ReleaseSpec_requireReachable
+		case "stableFor":
+			return &fieldInfo_ReleaseSpec_stableFor
+		case "drainFor":
+			return &fieldInfo_ReleaseSpec_drainFor
+		case "runtime":
+			return &fieldInfo_ReleaseSpec_runtime
+		}
+	case "Remedy":
+		switch field {
+		case "title":
+			return &fieldInfo_Remedy_title
+		case "text":
+			return &fieldInfo_Remedy_text
+		case "command":
+			return &fieldInfo_Remedy_command
+		case "host":
+			return &fieldInfo_Remedy_host
+		case "mutation":
+			return &fieldInfo_Remedy_mutation
+		case "requires":
+			return &fieldInfo_Remedy_requires
+		case "affects":
+			return &fieldInfo_Remedy_affects
+		case "object":
+			return &fieldInfo_Remedy_object
+		}
+	case "RemoveAlertTargetPayload":
+		switch field {
+		case "discarded":
+			return &fieldInfo_RemoveAlertTargetPayload_discarded
+		case "revision":
+			return &fieldInfo_RemoveAlertTargetPayload_revision
+		}
+	case "RemoveAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_RemoveAppPayload_app
+		case "plan":
+			return &fieldInfo_RemoveAppPayload_plan
+		case "revision":
+			return &fieldInfo_RemoveAppPayload_revision
+		}
+	case "RemoveHostCertificatePayload":
+		switch field {
+		case "certificate":
+			return &fieldInfo_RemoveHostCertificatePayload_certificate
+		case "revision":
+			return &fieldInfo_RemoveHostCertificatePayload_revision
+		}
+	case "RemoveImagePayload":
+		switch field {
+		case "image":
+			return &fieldInfo_RemoveImagePayload_image
+		case "usedBy":
+			return &fieldInfo_RemoveImagePayload_usedBy
+		case "revision":
+			return &fieldInfo_RemoveImagePayload_revision
+		}
+	case "RemoveJobPayload":
+		switch field {
+		case "job":
+			return &fieldInfo_RemoveJobPayload_job
+		case "revision":
+			return &fieldInfo_RemoveJobPayload_revision
+		}
+	case "RemoveNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_RemoveNodePayload_node
+		case "revision":
+			return &fieldInfo_RemoveNodePayload_revision
+		}
+	case "RemoveProjectPayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_RemoveProjectPayload_plan
+		case "revision":
+			return &fieldInfo_RemoveProjectPayload_revision
+		}
+	case "RemoveSecretPayload":
+		switch field {
+		case "secret":
+			return &fieldInfo_RemoveSecretPayload_secret
+		case "revision":
+			return &fieldInfo_RemoveSecretPayload_revision
+		}
+	case "RemoveServerPayload":
+		switch field {
+		case "revision":
+			return &fieldInfo_RemoveServerPayload_revision
+		}
+	case "RemoveServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_RemoveServicePayload_service
+		case "revision":
+			return &fieldInfo_RemoveServicePayload_revision
+		}
+	case "RemoveServicesPayload":
+		switch field {
+		case "services":
+			return &fieldInfo_RemoveServicesPayload_services
+		case "revision":
+			return &fieldInfo_RemoveServicesPayload_revision
+		}
+	case "RemoveVolumePayload":
+		switch field {
+		case "volume":
+			return &fieldInfo_RemoveVolumePayload_volume
+		case "revision":
+			return &fieldInfo_RemoveVolumePayload_revision
+		}
+	case "RenewCertificatePayload":
+		switch field {
+		case "certificate":
+			return &fieldInfo_RenewCertificatePayload_certificate
+		case "ca":
+			return &fieldInfo_RenewCertificatePayload_ca
+		}
+	case "RenewHostCertificatePayload":
+		switch field {
+		case "certificate":
+			return &fieldInfo_RenewHostCertificatePayload_certificate
+		case "revision":
+			return &fieldInfo_RenewHostCertificatePayload_revision
+		}
+	case "Replica":
+		switch field {
+		case "appId":
+			return &fieldInfo_Replica_appId
+		case "release":
+			return &fieldInfo_Replica_release
+		case "number":
+			return &fieldInfo_Replica_number
+		case "serving":
+			return &fieldInfo_Replica_serving
+		}
+	case "ReportCheckPayload":
+		switch field {
+		case "service":
+			return &fieldInfo_ReportCheckPayload_service
+		case "revision":
+			return &fieldInfo_ReportCheckPayload_revision
+		}
+	case "ReportDirectoryPayload":
+		switch field {
+		case "revision":
+			return &fieldInfo_ReportDirectoryPayload_revision
+		}
+	case "ReportIngressPayload":
+		switch field {
+		case "revision":
+			return &fieldInfo_ReportIngressPayload_revision
+		}
+	case "ReportInstancesPayload":
+		switch field {
+		case "remove":
+			return &fieldInfo_ReportInstancesPayload_remove
+		case "revision":
+			return &fieldInfo_ReportInstancesPayload_revision
+		}
+	case "ReportPathsPayload":
+		switch field {
+		case "accepted":
+			return &fieldInfo_ReportPathsPayload_accepted
+		}
+	case "RequestHistory":
+		switch field {
+		case "step":
+			return &fieldInfo_RequestHistory_step
+		case "points":
+			return &fieldInfo_RequestHistory_points
+		}
+	case "RequestPoint":
+		switch field {
+		case "at":
+			return &fieldInfo_RequestPoint_at
+		case "count":
+			return &fieldInfo_RequestPoint_count
+		case "serverErrors":
+			return &fieldInfo_RequestPoint_serverErrors
+		}
+	case "RequestStats":
+		switch field {
+		case "count":
+			return &fieldInfo_RequestStats_count
+		case "clientErrors":
+			return &fieldInfo_RequestStats_clientErrors
+		case "serverErrors":
+			return &fieldInfo_RequestStats_serverErrors
+		case "medianMs":
+			return &fieldInfo_RequestStats_medianMs
+		case "p99Ms":
+			return &fieldInfo_RequestStats_p99Ms
+		}
+	case "Reservation":
+		switch field {
+		case "cpuPercent":
+			return &fieldInfo_Reservation_cpuPercent
+		case "memoryMb":
+			return &fieldInfo_Reservation_memoryMb
+		}
+	case "ResponseTimePoint":
+		switch field {
+		case "at":
+			return &fieldInfo_ResponseTimePoint_at
+		case "milliseconds":
+			return &fieldInfo_ResponseTimePoint_milliseconds
+		}
+	case "ResponseTimes":
+		switch field {
+		case "check":
+			return &fieldInfo_ResponseTimes_check
+		case "step":
+			return &fieldInfo_ResponseTimes_step
+		case "points":
+			return &fieldInfo_ResponseTimes_points
+		}
+	case "RestartAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_RestartAppPayload_app
+		case "release":
+			return &fieldInfo_RestartAppPayload_release
+		case "changes":
+			return &fieldInfo_RestartAppPayload_changes
+		case "revision":
+			return &fieldInfo_RestartAppPayload_revision
+		}
+	case "RestartInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_RestartInstancePayload_instance
+		case "revision":
+			return &fieldInfo_RestartInstancePayload_revision
+		}
+	case "RestartPolicy":
+		switch field {
+		case "when":
+			return &fieldInfo_RestartPolicy_when
+		case "backoff":
+			return &fieldInfo_RestartPolicy_backoff
+		case "longest":
+			return &fieldInfo_RestartPolicy_longest
+		case "attempts":
+			return &fieldInfo_RestartPolicy_attempts
+		case "window":
+			return &fieldInfo_RestartPolicy_window
+		case "onCheck":
+			return &fieldInfo_RestartPolicy_onCheck
+		}
+	case "RestartProjectPayload":
+		switch field {
+		case "apps":
+			return &fieldInfo_RestartProjectPayload_apps
+		case "revision":
+			return &fieldInfo_RestartProjectPayload_revision
+		}
+	case "RestartServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_RestartServicePayload_service
+		case "revision":
+			return &fieldInfo_RestartServicePayload_revision
+		}
+	case "RestoreInstancePayload":
+		switch field {
+		case "job":
+			return &fieldInfo_RestoreInstancePayload_job
+		case "warnings":
+			return &fieldInfo_RestoreInstancePayload_warnings
+		case "revision":
+			return &fieldInfo_RestoreInstancePayload_revision
+		}
+	case "RestoreVolumePayload":
+		switch field {
+		case "job":
+			return &fieldInfo_RestoreVolumePayload_job
+		case "revision":
+			return &fieldInfo_RestoreVolumePayload_revision
+		case "warnings":
+			return &fieldInfo_RestoreVolumePayload_warnings
+		}
+	case "ResumeRolloutPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_ResumeRolloutPayload_app
+		case "revision":
+			return &fieldInfo_ResumeRolloutPayload_revision
+		}
+	case "RetryRecoveryPayload":
+		switch field {
+		case "revision":
+			return &fieldInfo_RetryRecoveryPayload_revision
+		}
+	case "RevealVolumeBackupKeyPayload":
+		switch field {
+		case "key":
+			return &fieldInfo_RevealVolumeBackupKeyPayload_key
+		case "revision":
+			return &fieldInfo_RevealVolumeBackupKeyPayload_revision
+		}
+	case "RevokeAccessKeyPayload":
+		switch field {
+		case "accessKey":
+			return &fieldInfo_RevokeAccessKeyPayload_accessKey
+		case "revision":
+			return &fieldInfo_RevokeAccessKeyPayload_revision
+		}
+	case "RevokeJoinTokenPayload":
+		switch field {
+		case "joinToken":
+			return &fieldInfo_RevokeJoinTokenPayload_joinToken
+		case "revision":
+			return &fieldInfo_RevokeJoinTokenPayload_revision
+		}
+	case "RollbackAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_RollbackAppPayload_app
+		case "release":
+			return &fieldInfo_RollbackAppPayload_release
+		case "changes":
+			return &fieldInfo_RollbackAppPayload_changes
+		case "revision":
+			return &fieldInfo_RollbackAppPayload_revision
+		case "volumes":
+			return &fieldInfo_RollbackAppPayload_volumes
+		case "warnings":
+			return &fieldInfo_RollbackAppPayload_warnings
+		}
+	case "RollbackProjectPayload":
+		switch field {
+		case "plan":
+			return &fieldInfo_RollbackProjectPayload_plan
+		case "revision":
+			return &fieldInfo_RollbackProjectPayload_revision
+		}
+	case "Rollout":
+		switch field {
+		case "surge":
+			return &fieldInfo_Rollout_surge
+		case "unavailable":
+			return &fieldInfo_Rollout_unavailable
+		case "deadline":
+			return &fieldInfo_Rollout_deadline
+		}
+	case "RotateAccessKeyPayload":
+		switch field {
+		case "accessKey":
+			return &fieldInfo_RotateAccessKeyPayload_accessKey
+		case "text":
+			return &fieldInfo_RotateAccessKeyPayload_text
+		case "revision":
+			return &fieldInfo_RotateAccessKeyPayload_revision
+		}
+	case "RotateCertificateAuthorityPayload":
+		switch field {
+		case "certificateAuthorities":
+			return &fieldInfo_RotateCertificateAuthorityPayload_certificateAuthorities
+		case "revision":
+			return &fieldInfo_RotateCertificateAuthorityPayload_revision
+		}
+	case "RunJobPayload":
+		switch field {
+		case "run":
+			return &fieldInfo_RunJobPayload_run
+		case "revision":
+			return &fieldInfo_RunJobPayload_revision
+		}
+	case "Runtime":
+		switch field {
+		case "stopGrace":
+			return &fieldInfo_Runtime_stopGrace
+		case "init":
+			return &fieldInfo_Runtime_init
+		case "readOnly":
+			return &fieldInfo_Runtime_readOnly
+		case "tmpfs":
+			return &fieldInfo_Runtime_tmpfs
+		case "shmSizeMb":
+			return &fieldInfo_Runtime_shmSizeMb
+		case "devices":
+			return &fieldInfo_Runtime_devices
+		case "capDrop":
+			return &fieldInfo_Runtime_capDrop
+		case "noNewPrivileges":
+			return &fieldInfo_Runtime_noNewPrivileges
+		case "groupAdd":
+			return &fieldInfo_Runtime_groupAdd
+		case "pidsLimit":
+			return &fieldInfo_Runtime_pidsLimit
+		case "ulimits":
+			return &fieldInfo_Runtime_ulimits
+		case "sysctls":
+			return &fieldInfo_Runtime_sysctls
+		case "tty":
+			return &fieldInfo_Runtime_tty
+		case "hostname":
+			return &fieldInfo_Runtime_hostname
+		case "extraHosts":
+			return &fieldInfo_Runtime_extraHosts
+		case "dns":
+			return &fieldInfo_Runtime_dns
+		case "dnsSearch":
+			return &fieldInfo_Runtime_dnsSearch
+		case "dnsOptions":
+			return &fieldInfo_Runtime_dnsOptions
+		case "ports":
+			return &fieldInfo_Runtime_ports
+		case "postStart":
+			return &fieldInfo_Runtime_postStart
+		case "preStop":
+			return &fieldInfo_Runtime_preStop
+		case "unsetEnv":
+			return &fieldInfo_Runtime_unsetEnv
+		case "userNamespace":
+			return &fieldInfo_Runtime_userNamespace
+		case "aliases":
+			return &fieldInfo_Runtime_aliases
+		case "networks":
+			return &fieldInfo_Runtime_networks
+		case "internal":
+			return &fieldInfo_Runtime_internal
+		case "secrets":
+			return &fieldInfo_Runtime_secrets
+		case "namedSecrets":
+			return &fieldInfo_Runtime_namedSecrets
+		case "secretEnv":
+			return &fieldInfo_Runtime_secretEnv
+		case "mountFiles":
+			return &fieldInfo_Runtime_mountFiles
+		case "volumeFills":
+			return &fieldInfo_Runtime_volumeFills
+		case "refreshVolumes":
+			return &fieldInfo_Runtime_refreshVolumes
+		}
+	case "ScaleAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_ScaleAppPayload_app
+		case "revision":
+			return &fieldInfo_ScaleAppPayload_revision
+		case "volumes":
+			return &fieldInfo_ScaleAppPayload_volumes
+		case "warnings":
+			return &fieldInfo_ScaleAppPayload_warnings
+		}
+	case "ScanVolumeBackupsPayload":
+		switch field {
+		case "job":
+			return &fieldInfo_ScanVolumeBackupsPayload_job
+		case "revision":
+			return &fieldInfo_ScanVolumeBackupsPayload_revision
+		}
+	case "ScheduleVolumeBackupsPayload":
+		switch field {
+		case "record":
+			return &fieldInfo_ScheduleVolumeBackupsPayload_record
+		case "revision":
+			return &fieldInfo_ScheduleVolumeBackupsPayload_revision
+		}
+	case "Secret":
+		switch field {
+		case "id":
+			return &fieldInfo_Secret_id
+		case "project":
+			return &fieldInfo_Secret_project
+		case "name":
+			return &fieldInfo_Secret_name
+		case "version":
+			return &fieldInfo_Secret_version
+		case "updatedAt":
+			return &fieldInfo_Secret_updatedAt
+		case "updatedBy":
+			return &fieldInfo_Secret_updatedBy
+		case "users":
+			return &fieldInfo_Secret_users
+		case "outdated":
+			return &fieldInfo_Secret_outdated
+		case "inProject":
+			return &fieldInfo_Secret_inProject
+		case "usedByApps":
+			return &fieldInfo_Secret_usedByApps
+		case "usedByJobs":
+			return &fieldInfo_Secret_usedByJobs
+		case "changes":
+			return &fieldInfo_Secret_changes
+		}
+	case "SecretChange":
+		switch field {
+		case "type":
+			return &fieldInfo_SecretChange_type
+		case "cursor":
+			return &fieldInfo_SecretChange_cursor
+		case "revision":
+			return &fieldInfo_SecretChange_revision
+		case "at":
+			return &fieldInfo_SecretChange_at
+		case "kind":
+			return &fieldInfo_SecretChange_kind
+		case "objectId":
+			return &fieldInfo_SecretChange_objectId
+		case "reason":
+			return &fieldInfo_SecretChange_reason
+		case "actor":
+			return &fieldInfo_SecretChange_actor
+		case "actorKey":
+			return &fieldInfo_SecretChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_SecretChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_SecretChange_previousStatus
+		case "status":
+			return &fieldInfo_SecretChange_status
+		case "left":
+			return &fieldInfo_SecretChange_left
+		case "secret":
+			return &fieldInfo_SecretChange_secret
+		}
+	case "SecretConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_SecretConnection_edges
+		case "nodes":
+			return &fieldInfo_SecretConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_SecretConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_SecretConnection_totalCount
+		}
+	case "SecretEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_SecretEdge_cursor
+		case "node":
+			return &fieldInfo_SecretEdge_node
+		}
+	case "SecretMount":
+		switch field {
+		case "path":
+			return &fieldInfo_SecretMount_path
+		case "id":
+			return &fieldInfo_SecretMount_id
+		case "uid":
+			return &fieldInfo_SecretMount_uid
+		case "gid":
+			return &fieldInfo_SecretMount_gid
+		case "mode":
+			return &fieldInfo_SecretMount_mode
+		}
+	case "SecretVariable":
+		switch field {
+		case "variable":
+			return &fieldInfo_SecretVariable_variable
+		case "name":
+			return &fieldInfo_SecretVariable_name
+		case "id":
+			return &fieldInfo_SecretVariable_id
+		}
+	case "Server":
+		switch field {
+		case "name":
+			return &fieldInfo_Server_name
+		case "address":
+			return &fieldInfo_Server_address
+		case "role":
+			return &fieldInfo_Server_role
+		case "status":
+			return &fieldInfo_Server_status
+		case "votes":
+			return &fieldInfo_Server_votes
+		case "version":
+			return &fieldInfo_Server_version
+		case "lastContact":
+			return &fieldInfo_Server_lastContact
+		case "problems":
+			return &fieldInfo_Server_problems
+		case "upgradeNext":
+			return &fieldInfo_Server_upgradeNext
+		}
+	case "ServerInfo":
+		switch field {
+		case "version":
+			return &fieldInfo_ServerInfo_version
+		case "clusterUid":
+			return &fieldInfo_ServerInfo_clusterUid
+		case "clusterShortId":
+			return &fieldInfo_ServerInfo_clusterShortId
+		case "epoch":
+			return &fieldInfo_ServerInfo_epoch
+		case "revision":
+			return &fieldInfo_ServerInfo_revision
+		case "cursor":
+			return &fieldInfo_ServerInfo_cursor
+		case "oldestRevision":
+			return &fieldInfo_ServerInfo_oldestRevision
+		case "startedAt":
+			return &fieldInfo_ServerInfo_startedAt
+		case "heartbeatInterval":
+			return &fieldInfo_ServerInfo_heartbeatInterval
+		case "unhealthyAfter":
+			return &fieldInfo_ServerInfo_unhealthyAfter
+		case "pruneAfter":
+			return &fieldInfo_ServerInfo_pruneAfter
+		}
+	case "Service":
+		switch field {
+		case "id":
+			return &fieldInfo_Service_id
+		case "name":
+			return &fieldInfo_Service_name
+		case "address":
+			return &fieldInfo_Service_address
+		case "port":
+			return &fieldInfo_Service_port
+		case "status":
+			return &fieldInfo_Service_status
+		case "severity":
+			return &fieldInfo_Service_severity
+		case "reason":
+			return &fieldInfo_Service_reason
+		case "why":
+			return &fieldInfo_Service_why
+		case "labels":
+			return &fieldInfo_Service_labels
+		case "instance":
+			return &fieldInfo_Service_instance
+		case "instanceId":
+			return &fieldInfo_Service_instanceId
+		case "node":
+			return &fieldInfo_Service_node
+		case "nodeId":
+			return &fieldInfo_Service_nodeId
+		case "checks":
+			return &fieldInfo_Service_checks
+		case "checkResults":
+			return &fieldInfo_Service_checkResults
+		case "health":
+			return &fieldInfo_Service_health
+		case "reportedHealth":
+			return &fieldInfo_Service_reportedHealth
+		case "unconfirmedChecks":
+			return &fieldInfo_Service_unconfirmedChecks
+		case "responseTimes":
+			return &fieldInfo_Service_responseTimes
+		case "removeAfter":
+			return &fieldInfo_Service_removeAfter
+		case "group":
+			return &fieldInfo_Service_group
+		case "entries":
+			return &fieldInfo_Service_entries
+		case "noEntryBecause":
+			return &fieldInfo_Service_noEntryBecause
+		case "maintenance":
+			return &fieldInfo_Service_maintenance
+		case "registerWhenStable":
+			return &fieldInfo_Service_registerWhenStable
+		case "hasDefaultEntries":
+			return &fieldInfo_Service_hasDefaultEntries
+		case "stableFor":
+			return &fieldInfo_Service_stableFor
+		case "requireReachable":
+			return &fieldInfo_Service_requireReachable
+		case "drainFor":
+			return &fieldInfo_Service_drainFor
+		case "withheld":
+			return &fieldInfo_Service_withheld
+		case "registrationProblems":
+			return &fieldInfo_Service_registrationProblems
+		case "ports":
+			return &fieldInfo_Service_ports
+		case "announced":
+			return &fieldInfo_Service_announced
+		case "registeredByNode":
+			return &fieldInfo_Service_registeredByNode
+		case "ownsInstance":
+			return &fieldInfo_Service_ownsInstance
+		case "deployUrl":
+			return &fieldInfo_Service_deployUrl
+		case "sha256":
+			return &fieldInfo_Service_sha256
+		case "command":
+			return &fieldInfo_Service_command
+		case "envNames":
+			return &fieldInfo_Service_envNames
+		case "user":
+			return &fieldInfo_Service_user
+		case "dir":
+			return &fieldInfo_Service_dir
+		case "restart":
+			return &fieldInfo_Service_restart
+		case "stopSignal":
+			return &fieldInfo_Service_stopSignal
+		case "runtime":
+			return &fieldInfo_Service_runtime
+		case "settingsVersion":
+			return &fieldInfo_Service_settingsVersion
+		case "desired":
+			return &fieldInfo_Service_desired
+		case "statusReason":
+			return &fieldInfo_Service_statusReason
+		case "reasonCode":
+			return &fieldInfo_Service_reasonCode
+		case "warnings":
+			return &fieldInfo_Service_warnings
+		case "drainUntil":
+			return &fieldInfo_Service_drainUntil
+		case "generation":
+			return &fieldInfo_Service_generation
+		case "restarts":
+			return &fieldInfo_Service_restarts
+		case "pid":
+			return &fieldInfo_Service_pid
+		case "exitCode":
+			return &fieldInfo_Service_exitCode
+		case "createdAt":
+			return &fieldInfo_Service_createdAt
+		case "startedAt":
+			return &fieldInfo_Service_startedAt
+		case "endedAt":
+			return &fieldInfo_Service_endedAt
+		case "removedAt":
+			return &fieldInfo_Service_removedAt
+		case "revision":
+			return &fieldInfo_Service_revision
+		case "changes":
+			return &fieldInfo_Service_changes
+		case "replica":
+			return &fieldInfo_Service_replica
+		case "ofApp":
+			return &fieldInfo_Service_ofApp
+		case "inProject":
+			return &fieldInfo_Service_inProject
+		}
+	case "ServiceAssignment":
+		switch field {
+		case "id":
+			return &fieldInfo_ServiceAssignment_id
+		case "generation":
+			return &fieldInfo_ServiceAssignment_generation
+		case "name":
+			return &fieldInfo_ServiceAssignment_name
+		case "desired":
+			return &fieldInfo_ServiceAssignment_desired
+		case "ended":
+			return &fieldInfo_ServiceAssignment_ended
+		case "announced":
+			return &fieldInfo_ServiceAssignment_announced
+		case "deployUrl":
+			return &fieldInfo_ServiceAssignment_deployUrl
+		case "sha256":
+			return &fieldInfo_ServiceAssignment_sha256
+		case "command":
+			return &fieldInfo_ServiceAssignment_command
+		case "env":
+			return &fieldInfo_ServiceAssignment_env
+		case "user":
+			return &fieldInfo_ServiceAssignment_user
+		case "dir":
+			return &fieldInfo_ServiceAssignment_dir
+		case "port":
+			return &fieldInfo_ServiceAssignment_port
+		case "publish":
+			return &fieldInfo_ServiceAssignment_publish
+		case "checks":
+			return &fieldInfo_ServiceAssignment_checks
+		case "restart":
+			return &fieldInfo_ServiceAssignment_restart
+		case "drain":
+			return &fieldInfo_ServiceAssignment_drain
+		case "missingEnv":
+			return &fieldInfo_ServiceAssignment_missingEnv
+		case "record":
+			return &fieldInfo_ServiceAssignment_record
+		case "stopSignal":
+			return &fieldInfo_ServiceAssignment_stopSignal
+		case "runtime":
+			return &fieldInfo_ServiceAssignment_runtime
+		case "sharedPort":
+			return &fieldInfo_ServiceAssignment_sharedPort
+		case "standby":
+			return &fieldInfo_ServiceAssignment_standby
+		case "appLog":
+			return &fieldInfo_ServiceAssignment_appLog
+		case "logPath":
+			return &fieldInfo_ServiceAssignment_logPath
+		case "release":
+			return &fieldInfo_ServiceAssignment_release
+		}
+	case "ServiceChange":
+		switch field {
+		case "type":
+			return &fieldInfo_ServiceChange_type
+		case "cursor":
+			return &fieldInfo_ServiceChange_cursor
+		case "revision":
+			return &fieldInfo_ServiceChange_revision
+		case "at":
+			return &fieldInfo_ServiceChange_at
+		case "kind":
+			return &fieldInfo_ServiceChange_kind
+		case "objectId":
+			return &fieldInfo_ServiceChange_objectId
+		case "reason":
+			return &fieldInfo_ServiceChange_reason
+		case "actor":
+			return &fieldInfo_ServiceChange_actor
+		case "actorKey":
+			return &fieldInfo_ServiceChange_actorKey
+		case "actorAddr":
+			return &fieldInfo_ServiceChange_actorAddr
+		case "previousStatus":
+			return &fieldInfo_ServiceChange_previousStatus
+		case "status":
+			return &fieldInfo_ServiceChange_status
+		case "left":
+			return &fieldInfo_ServiceChange_left
+		case "service":
+			return &fieldInfo_ServiceChange_service
+		case "derived":
+			return &fieldInfo_ServiceChange_derived
+		}
+	case "ServiceConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_ServiceConnection_edges
+		case "nodes":
+			return &fieldInfo_ServiceConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_ServiceConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_ServiceConnection_totalCount
+		}
+	case "ServiceEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_ServiceEdge_cursor
+		case "node":
+			return &fieldInfo_ServiceEdge_node
+		}
+	case "ServiceGroup":
+		switch field {
+		case "id":
+			return &fieldInfo_ServiceGroup_id
+		case "kind":
+			return &fieldInfo_ServiceGroup_kind
+		case "project":
+			return &fieldInfo_ServiceGroup_project
+		case "name":
+			return &fieldInfo_ServiceGroup_name
+		case "severity":
+			return &fieldInfo_ServiceGroup_severity
+		case "reason":
+			return &fieldInfo_ServiceGroup_reason
+		case "counts":
+			return &fieldInfo_ServiceGroup_counts
+		case "removed":
+			return &fieldInfo_ServiceGroup_removed
+		case "services":
+			return &fieldInfo_ServiceGroup_services
+		case "uptime":
+			return &fieldInfo_ServiceGroup_uptime
+		}
+	case "ServiceGroupConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_ServiceGroupConnection_edges
+		case "nodes":
+			return &fieldInfo_ServiceGroupConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_ServiceGroupConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_ServiceGroupConnection_totalCount
+		case "counts":
+			return &fieldInfo_ServiceGroupConnection_counts
+		}
+	case "ServiceGroupEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_ServiceGroupEdge_cursor
+		case "node":
+			return &fieldInfo_ServiceGroupEdge_node
+		}
+	case "ServicePlan":
+		switch field {
+		case "services":
+			return &fieldInfo_ServicePlan_services
+		case "warnings":
+			return &fieldInfo_ServicePlan_warnings
+		}
+	case "SetConsoleHostPayload":
+		switch field {
+		case "host":
+			return &fieldInfo_SetConsoleHostPayload_host
+		case "revision":
+			return &fieldInfo_SetConsoleHostPayload_revision
+		}
+	case "SetForwardingPayload":
+		switch field {
+		case "forwarding":
+			return &fieldInfo_SetForwardingPayload_forwarding
+		case "revision":
+			return &fieldInfo_SetForwardingPayload_revision
+		}
+	case "SetMaintenancePayload":
+		switch field {
+		case "services":
+			return &fieldInfo_SetMaintenancePayload_services
+		case "maintenances":
+			return &fieldInfo_SetMaintenancePayload_maintenances
+		case "remaining":
+			return &fieldInfo_SetMaintenancePayload_remaining
+		case "revision":
+			return &fieldInfo_SetMaintenancePayload_revision
+		case "skipped":
+			return &fieldInfo_SetMaintenancePayload_skipped
+		}
+	case "SetProjectVariablesPayload":
+		switch field {
+		case "changed":
+			return &fieldInfo_SetProjectVariablesPayload_changed
+		case "revision":
+			return &fieldInfo_SetProjectVariablesPayload_revision
+		}
+	case "SetSecretPayload":
+		switch field {
+		case "secret":
+			return &fieldInfo_SetSecretPayload_secret
+		case "changed":
+			return &fieldInfo_SetSecretPayload_changed
+		case "apps":
+			return &fieldInfo_SetSecretPayload_apps
+		case "revision":
+			return &fieldInfo_SetSecretPayload_revision
+		}
+	case "SetUpBackupsPayload":
+		switch field {
+		case "key":
+			return &fieldInfo_SetUpBackupsPayload_key
+		case "revision":
+			return &fieldInfo_SetUpBackupsPayload_revision
+		}
+	case "SetVolumeBackupKeyPayload":
+		switch field {
+		case "key":
+			return &fieldInfo_SetVolumeBackupKeyPayload_key
+		case "revision":
+			return &fieldInfo_SetVolumeBackupKeyPayload_revision
+		}
+	case "SetVolumeBackupTargetPayload":
+		switch field {
+		case "target":
+			return &fieldInfo_SetVolumeBackupTargetPayload_target
+		case "revision":
+			return &fieldInfo_SetVolumeBackupTargetPayload_revision
+		}
+	case "SeverityCounts":
+		switch field {
+		case "total":
+			return &fieldInfo_SeverityCounts_total
+		case "ok":
+			return &fieldInfo_SeverityCounts_ok
+		case "idle":
+			return &fieldInfo_SeverityCounts_idle
+		case "busy":
+			return &fieldInfo_SeverityCounts_busy
+		case "warning":
+			return &fieldInfo_SeverityCounts_warning
+		case "critical":
+			return &fieldInfo_SeverityCounts_critical
+		case "unchecked":
+			return &fieldInfo_SeverityCounts_unchecked
+		}
+	case "SilenceAlertsPayload":
+		switch field {
+		case "silence":
+			return &fieldInfo_SilenceAlertsPayload_silence
+		case "revision":
+			return &fieldInfo_SilenceAlertsPayload_revision
+		}
+	case "StartAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_StartAppPayload_app
+		case "revision":
+			return &fieldInfo_StartAppPayload_revision
+		}
+	case "StartBackup":
+		switch field {
+		case "status":
+			return &fieldInfo_StartBackup_status
+		case "statusReason":
+			return &fieldInfo_StartBackup_statusReason
+		case "backups":
+			return &fieldInfo_StartBackup_backups
+		case "expiresAt":
+			return &fieldInfo_StartBackup_expiresAt
+		}
+	case "StartInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_StartInstancePayload_instance
+		case "revision":
+			return &fieldInfo_StartInstancePayload_revision
+		}
+	case "StartProjectPayload":
+		switch field {
+		case "apps":
+			return &fieldInfo_StartProjectPayload_apps
+		case "revision":
+			return &fieldInfo_StartProjectPayload_revision
+		}
+	case "StartServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_StartServicePayload_service
+		case "revision":
+			return &fieldInfo_StartServicePayload_revision
+		}
+	case "State":
+		switch field {
+		case "cursor":
+			return &fieldInfo_State_cursor
+		case "at":
+			return &fieldInfo_State_at
+		case "node":
+			return &fieldInfo_State_node
+		case "nodes":
+			return &fieldInfo_State_nodes
+		case "instance":
+			return &fieldInfo_State_instance
+		case "instances":
+			return &fieldInfo_State_instances
+		case "service":
+			return &fieldInfo_State_service
+		case "services":
+			return &fieldInfo_State_services
+		case "app":
+			return &fieldInfo_State_app
+		case "apps":
+			return &fieldInfo_State_apps
+		case "volumes":
+			return &fieldInfo_State_volumes
+		case "volumeRecords":
+			return &fieldInfo_State_volumeRecords
+		case "volumeJobs":
+			return &fieldInfo_State_volumeJobs
+		case "why":
+			return &fieldInfo_State_why
+		case "usageHistory":
+			return &fieldInfo_State_usageHistory
+		case "projects":
+			return &fieldInfo_State_projects
+		case "jobs":
+			return &fieldInfo_State_jobs
+		case "hosts":
+			return &fieldInfo_State_hosts
+		case "secrets":
+			return &fieldInfo_State_secrets
+		}
+	case "StatusCount":
+		switch field {
+		case "status":
+			return &fieldInfo_StatusCount_status
+		case "count":
+			return &fieldInfo_StatusCount_count
+		}
+	case "StopAppPayload":
+		switch field {
+		case "app":
+			return &fieldInfo_StopAppPayload_app
+		case "revision":
+			return &fieldInfo_StopAppPayload_revision
+		}
+	case "StopInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_StopInstancePayload_instance
+		case "revision":
+			return &fieldInfo_StopInstancePayload_revision
+		}
+	case "StopProjectPayload":
+		switch field {
+		case "apps":
+			return &fieldInfo_StopProjectPayload_apps
+		case "revision":
+			return &fieldInfo_StopProjectPayload_revision
+		}
+	case "StopServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_StopServicePayload_service
+		case "revision":
+			return &fieldInfo_StopServicePayload_revision
+		}
+	case "Summary":
+		switch field {
+		case "kind":
+			return &fieldInfo_Summary_kind
+		case "id":
+			return &fieldInfo_Summary_id
+		case "name":
+			return &fieldInfo_Summary_name
+		case "state":
+			return &fieldInfo_Summary_state
+		case "severity":
+			return &fieldInfo_Summary_severity
+		case "stale":
+			return &fieldInfo_Summary_stale
+		case "reason":
+			return &fieldInfo_Summary_reason
+		case "nodeId":
+			return &fieldInfo_Summary_nodeId
+		case "nodeUid":
+			return &fieldInfo_Summary_nodeUid
+		case "instanceId":
+			return &fieldInfo_Summary_instanceId
+		case "image":
+			return &fieldInfo_Summary_image
+		case "address":
+			return &fieldInfo_Summary_address
+		case "count":
+			return &fieldInfo_Summary_count
+		case "cpuPercent":
+			return &fieldInfo_Summary_cpuPercent
+		case "cpuCapacity":
+			return &fieldInfo_Summary_cpuCapacity
+		case "memoryMb":
+			return &fieldInfo_Summary_memoryMb
+		case "memoryCapacityMb":
+			return &fieldInfo_Summary_memoryCapacityMb
+		case "audience":
+			return &fieldInfo_Summary_audience
+		case "unchecked":
+			return &fieldInfo_Summary_unchecked
+		case "appId":
+			return &fieldInfo_Summary_appId
+		case "release":
+			return &fieldInfo_Summary_release
+		case "ready":
+			return &fieldInfo_Summary_ready
+		}
+	case "TagUpdate":
+		switch field {
+		case "tags":
+			return &fieldInfo_TagUpdate_tags
+		case "outcome":
+			return &fieldInfo_TagUpdate_outcome
+		case "reason":
+			return &fieldInfo_TagUpdate_reason
+		case "rehearsalId":
+			return &fieldInfo_TagUpdate_rehearsalId
+		case "version":
+			return &fieldInfo_TagUpdate_version
+		case "at":
+			return &fieldInfo_TagUpdate_at
+		}
+	case "TerminateInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_TerminateInstancePayload_instance
+		case "revision":
+			return &fieldInfo_TerminateInstancePayload_revision
+		}
+	case "TerminateInstancesPayload":
+		switch field {
+		case "instances":
+			return &fieldInfo_TerminateInstancesPayload_instances
+		case "revision":
+			return &fieldInfo_TerminateInstancesPayload_revision
+		}
+	case "TestAlertTargetPayload":
+		switch field {
+		case "problem":
+			return &fieldInfo_TestAlertTargetPayload_problem
+		}
+	case "TimelineConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_TimelineConnection_edges
+		case "nodes":
+			return &fieldInfo_TimelineConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_TimelineConnection_pageInfo
+		}
+	case "TimelineEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_TimelineEdge_cursor
+		case "node":
+			return &fieldInfo_TimelineEdge_node
+		}
+	case "TimelineEntry":
+		switch field {
+		case "at":
+			return &fieldInfo_TimelineEntry_at
+		case "change":
+			return &fieldInfo_TimelineEntry_change
+		case "audit":
+			return &fieldInfo_TimelineEntry_audit
+		}
+	case "TokenUse":
+		switch field {
+		case "nodeId":
+			return &fieldInfo_TokenUse_nodeId
+		case "key":
+			return &fieldInfo_TokenUse_key
+		case "at":
+			return &fieldInfo_TokenUse_at
+		case "addr":
+			return &fieldInfo_TokenUse_addr
+		}
+	case "UncordonNodePayload":
+		switch field {
+		case "node":
+			return &fieldInfo_UncordonNodePayload_node
+		case "revision":
+			return &fieldInfo_UncordonNodePayload_revision
+		}
+	case "UndoPoint":
+		switch field {
+		case "id":
+			return &fieldInfo_UndoPoint_id
+		case "version":
+			return &fieldInfo_UndoPoint_version
+		case "before":
+			return &fieldInfo_UndoPoint_before
+		case "oneOffImage":
+			return &fieldInfo_UndoPoint_oneOffImage
+		case "status":
+			return &fieldInfo_UndoPoint_status
+		case "statusReason":
+			return &fieldInfo_UndoPoint_statusReason
+		case "dataAt":
+			return &fieldInfo_UndoPoint_dataAt
+		case "expiresAt":
+			return &fieldInfo_UndoPoint_expiresAt
+		case "retry":
+			return &fieldInfo_UndoPoint_retry
+		case "undone":
+			return &fieldInfo_UndoPoint_undone
+		}
+	case "UndoVolume":
+		switch field {
+		case "name":
+			return &fieldInfo_UndoVolume_name
+		case "backup":
+			return &fieldInfo_UndoVolume_backup
+		case "restored":
+			return &fieldInfo_UndoVolume_restored
+		case "keptAs":
+			return &fieldInfo_UndoVolume_keptAs
+		case "reason":
+			return &fieldInfo_UndoVolume_reason
+		case "undecided":
+			return &fieldInfo_UndoVolume_undecided
+		}
+	case "UnfollowProjectPayload":
+		switch field {
+		case "following":
+			return &fieldInfo_UnfollowProjectPayload_following
+		case "revision":
+			return &fieldInfo_UnfollowProjectPayload_revision
+		}
+	case "UpdateInstancePayload":
+		switch field {
+		case "instance":
+			return &fieldInfo_UpdateInstancePayload_instance
+		case "revision":
+			return &fieldInfo_UpdateInstancePayload_revision
+		}
+	case "UpdateServicePayload":
+		switch field {
+		case "service":
+			return &fieldInfo_UpdateServicePayload_service
+		case "revision":
+			return &fieldInfo_UpdateServicePayload_revision
+		}
+	case "Uptime":
+		switch field {
+		case "since":
+			return &fieldInfo_Uptime_since
+		case "percent":
+			return &fieldInfo_Uptime_percent
+		case "up":
+			return &fieldInfo_Uptime_up
+		case "down":
+			return &fieldInfo_Uptime_down
+		case "idle":
+			return &fieldInfo_Uptime_idle
+		case "unobserved":
+			return &fieldInfo_Uptime_unobserved
+		case "unregistered":
+			return &fieldInfo_Uptime_unregistered
+		case "outageCount":
+			return &fieldInfo_Uptime_outageCount
+		case "days":
+			return &fieldInfo_Uptime_days
+		case "outages":
+			return &fieldInfo_Uptime_outages
+		}
+	case "UptimeDay":
+		switch field {
+		case "date":
+			return &fieldInfo_UptimeDay_date
+		case "severity":
+			return &fieldInfo_UptimeDay_severity
+		case "percent":
+			return &fieldInfo_UptimeDay_percent
+		case "up":
+			return &fieldInfo_UptimeDay_up
+		case "down":
+			return &fieldInfo_UptimeDay_down
+		case "idle":
+			return &fieldInfo_UptimeDay_idle
+		case "unobserved":
+			return &fieldInfo_UptimeDay_unobserved
+		case "unregistered":
+			return &fieldInfo_UptimeDay_unregistered
+		case "outageCount":
+			return &fieldInfo_UptimeDay_outageCount
+		}
+	case "Usage":
+		switch field {
+		case "cpuPercent":
+			return &fieldInfo_Usage_cpuPercent
+		case "memoryMb":
+			return &fieldInfo_Usage_memoryMb
+		case "memoryPeakMb":
+			return &fieldInfo_Usage_memoryPeakMb
+		case "diskMb":
+			return &fieldInfo_Usage_diskMb
+		case "diskAt":
+			return &fieldInfo_Usage_diskAt
+		case "hardware":
+			return &fieldInfo_Usage_hardware
+		case "at":
+			return &fieldInfo_Usage_at
+		}
+	case "UsageHistory":
+		switch field {
+		case "step":
+			return &fieldInfo_UsageHistory_step
+		case "points":
+			return &fieldInfo_UsageHistory_points
+		}
+	case "UsagePoint":
+		switch field {
+		case "at":
+			return &fieldInfo_UsagePoint_at
+		case "cpuPercent":
+			return &fieldInfo_UsagePoint_cpuPercent
+		case "memoryMb":
+			return &fieldInfo_UsagePoint_memoryMb
+		}
+	case "Verification":
+		switch field {
+		case "restorable":
+			return &fieldInfo_Verification_restorable
+		case "checked":
+			return &fieldInfo_Verification_checked
+		case "backup":
+			return &fieldInfo_Verification_backup
+		case "dataAt":
+			return &fieldInfo_Verification_dataAt
+		case "at":
+			return &fieldInfo_Verification_at
+		case "took":
+			return &fieldInfo_Verification_took
+		case "reason":
+			return &fieldInfo_Verification_reason
+		}
+	case "VerifyFeedPayload":
+		switch field {
+		case "findings":
+			return &fieldInfo_VerifyFeedPayload_findings
+		}
+	case "VerifyVolumeBackupPayload":
+		switch field {
+		case "job":
+			return &fieldInfo_VerifyVolumeBackupPayload_job
+		case "revision":
+			return &fieldInfo_VerifyVolumeBackupPayload_revision
+		}
+	case "VersionApp":
+		switch field {
+		case "name":
+			return &fieldInfo_VersionApp_name
+		case "release":
+			return &fieldInfo_VersionApp_release
+		case "replicas":
+			return &fieldInfo_VersionApp_replicas
+		}
+	case "VersionVerdict":
+		switch field {
+		case "result":
+			return &fieldInfo_VersionVerdict_result
+		case "reason":
+			return &fieldInfo_VersionVerdict_reason
+		}
+	case "Volume":
+		switch field {
+		case "name":
+			return &fieldInfo_Volume_name
+		case "node":
+			return &fieldInfo_Volume_node
+		case "removing":
+			return &fieldInfo_Volume_removing
+		case "instances":
+			return &fieldInfo_Volume_instances
+		case "id":
+			return &fieldInfo_Volume_id
+		case "status":
+			return &fieldInfo_Volume_status
+		case "owner":
+			return &fieldInfo_Volume_owner
+		case "size":
+			return &fieldInfo_Volume_size
+		case "lastBackup":
+			return &fieldInfo_Volume_lastBackup
+		case "key":
+			return &fieldInfo_Volume_key
+		case "usedByApps":
+			return &fieldInfo_Volume_usedByApps
+		case "usedByJobs":
+			return &fieldInfo_Volume_usedByJobs
+		case "inProject":
+			return &fieldInfo_Volume_inProject
+		}
+	case "VolumeAssignment":
+		switch field {
+		case "name":
+			return &fieldInfo_VolumeAssignment_name
+		case "id":
+			return &fieldInfo_VolumeAssignment_id
+		case "new":
+			return &fieldInfo_VolumeAssignment_new
+		case "mayBeEmpty":
+			return &fieldInfo_VolumeAssignment_mayBeEmpty
+		case "superseded":
+			return &fieldInfo_VolumeAssignment_superseded
+		}
+	case "VolumeBackup":
+		switch field {
+		case "id":
+			return &fieldInfo_VolumeBackup_id
+		case "at":
+			return &fieldInfo_VolumeBackup_at
+		case "size":
+			return &fieldInfo_VolumeBackup_size
+		case "volumeId":
+			return &fieldInfo_VolumeBackup_volumeId
+		case "line":
+			return &fieldInfo_VolumeBackup_line
+		case "foreign":
+			return &fieldInfo_VolumeBackup_foreign
+		case "former":
+			return &fieldInfo_VolumeBackup_former
+		case "projectVersion":
+			return &fieldInfo_VolumeBackup_projectVersion
+		case "unpaused":
+			return &fieldInfo_VolumeBackup_unpaused
+		case "uploadedInPause":
+			return &fieldInfo_VolumeBackup_uploadedInPause
+		case "damaged":
+			return &fieldInfo_VolumeBackup_damaged
+		}
+	case "VolumeBackupLine":
+		switch field {
+		case "id":
+			return &fieldInfo_VolumeBackupLine_id
+		case "cluster":
+			return &fieldInfo_VolumeBackupLine_cluster
+		case "own":
+			return &fieldInfo_VolumeBackupLine_own
+		case "ancestor":
+			return &fieldInfo_VolumeBackupLine_ancestor
+		case "directory":
+			return &fieldInfo_VolumeBackupLine_directory
+		case "writtenAt":
+			return &fieldInfo_VolumeBackupLine_writtenAt
+		case "volumes":
+			return &fieldInfo_VolumeBackupLine_volumes
+		}
+	case "VolumeBackupPlace":
+		switch field {
+		case "lines":
+			return &fieldInfo_VolumeBackupPlace_lines
+		}
+	case "VolumeBackupTarget":
+		switch field {
+		case "place":
+			return &fieldInfo_VolumeBackupTarget_place
+		case "byFlag":
+			return &fieldInfo_VolumeBackupTarget_byFlag
+		case "hasCredentials":
+			return &fieldInfo_VolumeBackupTarget_hasCredentials
+		case "hasKey":
+			return &fieldInfo_VolumeBackupTarget_hasKey
+		}
+	case "VolumeConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_VolumeConnection_edges
+		case "nodes":
+			return &fieldInfo_VolumeConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_VolumeConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_VolumeConnection_totalCount
+		}
+	case "VolumeCoverage":
+		switch field {
+		case "name":
+			return &fieldInfo_VolumeCoverage_name
+		case "scheduled":
+			return &fieldInfo_VolumeCoverage_scheduled
+		case "at":
+			return &fieldInfo_VolumeCoverage_at
+		case "size":
+			return &fieldInfo_VolumeCoverage_size
+		case "paused":
+			return &fieldInfo_VolumeCoverage_paused
+		case "failure":
+			return &fieldInfo_VolumeCoverage_failure
+		case "caution":
+			return &fieldInfo_VolumeCoverage_caution
+		}
+	case "VolumeEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_VolumeEdge_cursor
+		case "node":
+			return &fieldInfo_VolumeEdge_node
+		}
+	case "VolumeFill":
+		switch field {
+		case "volume":
+			return &fieldInfo_VolumeFill_volume
+		case "ids":
+			return &fieldInfo_VolumeFill_ids
+		case "transient":
+			return &fieldInfo_VolumeFill_transient
+		case "dataId":
+			return &fieldInfo_VolumeFill_dataId
+		case "afterFailure":
+			return &fieldInfo_VolumeFill_afterFailure
+		}
+	case "VolumeJob":
+		switch field {
+		case "id":
+			return &fieldInfo_VolumeJob_id
+		case "kind":
+			return &fieldInfo_VolumeJob_kind
+		case "status":
+			return &fieldInfo_VolumeJob_status
+		case "statusReason":
+			return &fieldInfo_VolumeJob_statusReason
+		case "reasonCode":
+			return &fieldInfo_VolumeJob_reasonCode
+		case "node":
+			return &fieldInfo_VolumeJob_node
+		case "appId":
+			return &fieldInfo_VolumeJob_appId
+		case "volumes":
+			return &fieldInfo_VolumeJob_volumes
+		case "paused":
+			return &fieldInfo_VolumeJob_paused
+		case "createdAt":
+			return &fieldInfo_VolumeJob_createdAt
+		case "startedAt":
+			return &fieldInfo_VolumeJob_startedAt
+		case "endedAt":
+			return &fieldInfo_VolumeJob_endedAt
+		case "revision":
+			return &fieldInfo_VolumeJob_revision
+		}
+	case "VolumeJobConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_VolumeJobConnection_edges
+		case "nodes":
+			return &fieldInfo_VolumeJobConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_VolumeJobConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_VolumeJobConnection_totalCount
+		}
+	case "VolumeJobEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_VolumeJobEdge_cursor
+		case "node":
+			return &fieldInfo_VolumeJobEdge_node
+		}
+	case "VolumeMount":
+		switch field {
+		case "name":
+			return &fieldInfo_VolumeMount_name
+		case "hostPath":
+			return &fieldInfo_VolumeMount_hostPath
+		case "path":
+			return &fieldInfo_VolumeMount_path
+		case "readOnly":
+			return &fieldInfo_VolumeMount_readOnly
+		case "subpath":
+			return &fieldInfo_VolumeMount_subpath
+		case "noCopy":
+			return &fieldInfo_VolumeMount_noCopy
+		case "createHostPath":
+			return &fieldInfo_VolumeMount_createHostPath
+		case "tmpfs":
+			return &fieldInfo_VolumeMount_tmpfs
+		case "shared":
+			return &fieldInfo_VolumeMount_shared
+		}
+	case "VolumeRecord":
+		switch field {
+		case "name":
+			return &fieldInfo_VolumeRecord_name
+		case "app":
+			return &fieldInfo_VolumeRecord_app
+		case "every":
+			return &fieldInfo_VolumeRecord_every
+		case "backups":
+			return &fieldInfo_VolumeRecord_backups
+		case "attemptedAt":
+			return &fieldInfo_VolumeRecord_attemptedAt
+		case "failure":
+			return &fieldInfo_VolumeRecord_failure
+		case "verification":
+			return &fieldInfo_VolumeRecord_verification
+		case "kept":
+			return &fieldInfo_VolumeRecord_kept
+		case "revision":
+			return &fieldInfo_VolumeRecord_revision
+		case "volumeId":
+			return &fieldInfo_VolumeRecord_volumeId
+		case "owner":
+			return &fieldInfo_VolumeRecord_owner
+		case "paused":
+			return &fieldInfo_VolumeRecord_paused
+		}
+	case "VolumeRecordConnection":
+		switch field {
+		case "edges":
+			return &fieldInfo_VolumeRecordConnection_edges
+		case "nodes":
+			return &fieldInfo_VolumeRecordConnection_nodes
+		case "pageInfo":
+			return &fieldInfo_VolumeRecordConnection_pageInfo
+		case "totalCount":
+			return &fieldInfo_VolumeRecordConnection_totalCount
+		}
+	case "VolumeRecordEdge":
+		switch field {
+		case "cursor":
+			return &fieldInfo_VolumeRecordEdge_cursor
+		case "node":
+			return &fieldInfo_VolumeRecordEdge_node
+		}
+	case "VolumeTask":
+		switch field {
+		case "job":
+			return &fieldInfo_VolumeTask_job
+		case "kind":
+			return &fieldInfo_VolumeTask_kind
+		case "volumes":
+			return &fieldInfo_VolumeTask_volumes
+		case "key":
+			return &fieldInfo_VolumeTask_key
+		case "now":
+			return &fieldInfo_VolumeTask_now
+		case "policy":
+			return &fieldInfo_VolumeTask_policy
+		case "service":
+			return &fieldInfo_VolumeTask_service
+		case "retain":
+			return &fieldInfo_VolumeTask_retain
+		case "hooks":
+			return &fieldInfo_VolumeTask_hooks
+		case "images":
+			return &fieldInfo_VolumeTask_images
+		case "damaged":
+			return &fieldInfo_VolumeTask_damaged
+		}
+	case "VolumeTransfer":
+		switch field {
+		case "volume":
+			return &fieldInfo_VolumeTransfer_volume
+		case "job":
+			return &fieldInfo_VolumeTransfer_job
+		case "kept":
+			return &fieldInfo_VolumeTransfer_kept
+		case "provenance":
+			return &fieldInfo_VolumeTransfer_provenance
+		}
+	case "Warning":
+		switch field {
+		case "code":
+			return &fieldInfo_Warning_code
+		case "message":
+			return &fieldInfo_Warning_message
+		case "avoid":
+			return &fieldInfo_Warning_avoid
+		case "acknowledge":
+			return &fieldInfo_Warning_acknowledge
+		case "risk":
+			return &fieldInfo_Warning_risk
+		}
+	case "Why":
+		switch field {
+		case "kind":
+			return &fieldInfo_Why_kind
+		case "subjectId":
+			return &fieldInfo_Why_subjectId
+		case "name":
+			return &fieldInfo_Why_name
+		case "state":
+			return &fieldInfo_Why_state
+		case "severity":
+			return &fieldInfo_Why_severity
+		case "stale":
+			return &fieldInfo_Why_stale
+		case "summary":
+			return &fieldInfo_Why_summary
+		case "because":
+			return &fieldInfo_Why_because
+		case "evidence":
+			return &fieldInfo_Why_evidence
+		case "cause":
+			return &fieldInfo_Why_cause
+		case "remedies":
+			return &fieldInfo_Why_remedies
+		case "problems":
+			return &fieldInfo_Why_problems
+		case "problemCount":
+			return &fieldInfo_Why_problemCount
+		case "changes":
+			return &fieldInfo_Why_changes
+		case "notices":
+			return &fieldInfo_Why_notices
+		case "code":
+			return &fieldInfo_Why_code
+		}
+	case "__Directive":
+		switch field {
+		case "name":
+			return &fieldInfo___Directive_name
+		case "description":
+			return &fieldInfo___Directive_description
+		case "isRepeatable":
+			return &fieldInfo___Directive_isRepeatable
+		case "locations":
+			return &fieldInfo___Directive_locations
+		case "args":
+			return &fieldInfo___Directive_args
+		}
+	case "__EnumValue":
+		switch field {
+		case "name":
+			return &fieldInfo___EnumValue_name
+		case "description":
+			return &fieldInfo___EnumValue_description
+		case "isDeprecated":
+			return &fieldInfo___EnumValue_isDeprecated
+		case "deprecationReason":
+			return &fieldInfo___EnumValue_deprecationReason
+		}
+	case "__Field":
+		switch field {
+		case "name":
+			return &fieldInfo___Field_name
+		case "description":
+			return &fieldInfo___Field_description
+		case "args":
+			return &fieldInfo___Field_args
+		case "type":
+			return &fieldInfo___Field_type
+		case "isDeprecated":
+			return &fieldInfo___Field_isDeprecated
+		case "deprecationReason":
+			return &fieldInfo___Field_deprecationReason
+		}
+	case "__InputValue":
+		switch field {
+		case "name":
+			return &fieldInfo___InputValue_name
+		case "description":
+			return &fieldInfo___InputValue_description
+		case "type":
+			return &fieldInfo___InputValue_type
+		case "defaultValue":
+			return &fieldInfo___InputValue_defaultValue
+		case "isDeprecated":
+			return &fieldInfo___InputValue_isDeprecated
+		case "deprecationReason":
+			return &fieldInfo___InputValue_deprecationReason
+		}
+	case "__Schema":
+		switch field {
+		case "description":
+			return &fieldInfo___Schema_description
+		case "types":
+			return &fieldInfo___Schema_types
+		case "queryType":
+			return &fieldInfo___Schema_queryType
+		case "mutationType":
+			return &fieldInfo___Schema_mutationType
+		case "subscriptionType":
+			return &fieldInfo___Schema_subscriptionType
+		case "directives":
+			return &fieldInfo___Schema_directives
+		}
+	case "__Type":
+		switch field {
+		case "kind":
+			return &fieldInfo___Type_kind
+		case "name":
+			return &fieldInfo___Type_name
+		case "description":
+			return &fieldInfo___Type_description
+		case "specifiedByURL":
+			return &fieldInfo___Type_specifiedByURL
+		case "fields":
+			return &fieldInfo___Type_fields
+		case "interfaces":
+			return &fieldInfo___Type_interfaces
+		case "possibleTypes":
+			return &fieldInfo___Type_possibleTypes
+		case "enumValues":
+			return &fieldInfo___Type_enumValues
+		case "inputFields":
+			return &fieldInfo___Type_inputFields
+		case "ofType":
+			return &fieldInfo___Type_ofType
+		case "isOneOf":
+			return &fieldInfo___Type_isOneOf
+		}
+	}
+	return nil
 }

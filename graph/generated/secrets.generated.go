@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -100,1505 +99,1187 @@ func (ec *executionContext) field_Secret_usedByJobs_args(ctx context.Context, ra
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_EnableEncryptionPayload_encryption = graphql.FieldInfo[*executionContext]{Object: "EnableEncryptionPayload", ChildObject: "Encryption"}
+
 func (ec *executionContext) _EnableEncryptionPayload_encryption(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EnableEncryptionPayload_encryption(ctx, field)
-		},
+		&fieldInfo_EnableEncryptionPayload_encryption,
 		func(ctx context.Context) (any, error) {
 			return obj.Encryption, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Encryption) graphql.Marshaler {
-			return ec.marshalOEncryption2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryption(ctx, selections, v)
-		},
+
+		ec.marshalOEncryption2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryption,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_EnableEncryptionPayload_encryption(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "EnableEncryptionPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Encryption(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_EnableEncryptionPayload_copies = graphql.FieldInfo[*executionContext]{Object: "EnableEncryptionPayload", Child: childFields_String}
 
 func (ec *executionContext) _EnableEncryptionPayload_copies(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EnableEncryptionPayload_copies(ctx, field)
-		},
+		&fieldInfo_EnableEncryptionPayload_copies,
 		func(ctx context.Context) (any, error) {
 			return obj.Copies, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EnableEncryptionPayload_copies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EnableEncryptionPayload", field, false, false, "String")
-}
+
+var fieldInfo_EnableEncryptionPayload_revision = graphql.FieldInfo[*executionContext]{Object: "EnableEncryptionPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _EnableEncryptionPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_EnableEncryptionPayload_revision(ctx, field)
-		},
+		&fieldInfo_EnableEncryptionPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_EnableEncryptionPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("EnableEncryptionPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Encryption_status = graphql.FieldInfo[*executionContext]{Object: "Encryption", Child: childFields_EncryptionStatus}
 
 func (ec *executionContext) _Encryption_status(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Encryption_status(ctx, field)
-		},
+		&fieldInfo_Encryption_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EncryptionStatus) graphql.Marshaler {
-			return ec.marshalNEncryptionStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryptionStatus(ctx, selections, v)
-		},
+
+		ec.marshalNEncryptionStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryptionStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Encryption_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Encryption", field, false, false, "EncryptionStatus")
-}
+
+var fieldInfo_Encryption_since = graphql.FieldInfo[*executionContext]{Object: "Encryption", Child: childFields_Time}
 
 func (ec *executionContext) _Encryption_since(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Encryption_since(ctx, field)
-		},
+		&fieldInfo_Encryption_since,
 		func(ctx context.Context) (any, error) {
 			return obj.Since, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Encryption_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Encryption", field, false, false, "Time")
-}
+
+var fieldInfo_Encryption_keyId = graphql.FieldInfo[*executionContext]{Object: "Encryption", Child: childFields_String}
 
 func (ec *executionContext) _Encryption_keyId(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Encryption_keyId(ctx, field)
-		},
+		&fieldInfo_Encryption_keyId,
 		func(ctx context.Context) (any, error) {
 			return obj.KeyID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Encryption_keyId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Encryption", field, false, false, "String")
-}
+
+var fieldInfo_Encryption_keyFile = graphql.FieldInfo[*executionContext]{Object: "Encryption", Child: childFields_String}
 
 func (ec *executionContext) _Encryption_keyFile(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Encryption_keyFile(ctx, field)
-		},
+		&fieldInfo_Encryption_keyFile,
 		func(ctx context.Context) (any, error) {
 			return obj.KeyFile, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Encryption_keyFile(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Encryption", field, false, false, "String")
-}
+
+var fieldInfo_NamedSecret_name = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_String}
 
 func (ec *executionContext) _NamedSecret_name(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_name(ctx, field)
-		},
+		&fieldInfo_NamedSecret_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
-}
+
+var fieldInfo_NamedSecret_path = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_String}
 
 func (ec *executionContext) _NamedSecret_path(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_path(ctx, field)
-		},
+		&fieldInfo_NamedSecret_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
-}
+
+var fieldInfo_NamedSecret_id = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_String}
 
 func (ec *executionContext) _NamedSecret_id(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_id(ctx, field)
-		},
+		&fieldInfo_NamedSecret_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
-}
+
+var fieldInfo_NamedSecret_uid = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_Int}
 
 func (ec *executionContext) _NamedSecret_uid(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_uid(ctx, field)
-		},
+		&fieldInfo_NamedSecret_uid,
 		func(ctx context.Context) (any, error) {
 			return obj.UID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "Int")
-}
+
+var fieldInfo_NamedSecret_gid = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_Int}
 
 func (ec *executionContext) _NamedSecret_gid(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_gid(ctx, field)
-		},
+		&fieldInfo_NamedSecret_gid,
 		func(ctx context.Context) (any, error) {
 			return obj.GID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "Int")
-}
+
+var fieldInfo_NamedSecret_mode = graphql.FieldInfo[*executionContext]{Object: "NamedSecret", Child: childFields_String}
 
 func (ec *executionContext) _NamedSecret_mode(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_NamedSecret_mode(ctx, field)
-		},
+		&fieldInfo_NamedSecret_mode,
 		func(ctx context.Context) (any, error) {
 			return obj.Mode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_NamedSecret_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
-}
+
+var fieldInfo_RemoveSecretPayload_secret = graphql.FieldInfo[*executionContext]{Object: "RemoveSecretPayload", ChildObject: "Secret"}
 
 func (ec *executionContext) _RemoveSecretPayload_secret(ctx context.Context, field graphql.CollectedField, obj *RemoveSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveSecretPayload_secret(ctx, field)
-		},
+		&fieldInfo_RemoveSecretPayload_secret,
 		func(ctx context.Context) (any, error) {
 			return obj.Secret, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
-			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
-		},
+
+		ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveSecretPayload_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveSecretPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Secret(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveSecretPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveSecretPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveSecretPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveSecretPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveSecretPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveSecretPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveSecretPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Secret_id = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Secret_id(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_id(ctx, field)
-		},
+		&fieldInfo_Secret_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, true, false, "ID")
-}
+
+var fieldInfo_Secret_project = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_String}
 
 func (ec *executionContext) _Secret_project(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_project(ctx, field)
-		},
+		&fieldInfo_Secret_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
-}
+
+var fieldInfo_Secret_name = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_String}
 
 func (ec *executionContext) _Secret_name(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_name(ctx, field)
-		},
+		&fieldInfo_Secret_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
-}
+
+var fieldInfo_Secret_version = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_Int}
 
 func (ec *executionContext) _Secret_version(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_version(ctx, field)
-		},
+		&fieldInfo_Secret_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "Int")
-}
+
+var fieldInfo_Secret_updatedAt = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_Time}
 
 func (ec *executionContext) _Secret_updatedAt(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_updatedAt(ctx, field)
-		},
+		&fieldInfo_Secret_updatedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_updatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "Time")
-}
+
+var fieldInfo_Secret_updatedBy = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_String}
 
 func (ec *executionContext) _Secret_updatedBy(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_updatedBy(ctx, field)
-		},
+		&fieldInfo_Secret_updatedBy,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdatedBy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_updatedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
-}
+
+var fieldInfo_Secret_users = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_String}
 
 func (ec *executionContext) _Secret_users(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_users(ctx, field)
-		},
+		&fieldInfo_Secret_users,
 		func(ctx context.Context) (any, error) {
 			return obj.Users, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_users(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
-}
+
+var fieldInfo_Secret_outdated = graphql.FieldInfo[*executionContext]{Object: "Secret", Child: childFields_String}
 
 func (ec *executionContext) _Secret_outdated(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_outdated(ctx, field)
-		},
+		&fieldInfo_Secret_outdated,
 		func(ctx context.Context) (any, error) {
 			return obj.Outdated, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_outdated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
-}
+
+var fieldInfo_Secret_inProject = graphql.FieldInfo[*executionContext]{Object: "Secret", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Secret_inProject(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_inProject(ctx, field)
-		},
+		&fieldInfo_Secret_inProject,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Secret().InProject(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_inProject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Secret",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Secret_usedByApps = graphql.FieldInfo[*executionContext]{Object: "Secret", ChildObject: "AppConnection", Args: (*executionContext).field_Secret_usedByApps_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Secret_usedByApps(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_usedByApps(ctx, field)
-		},
+		&fieldInfo_Secret_usedByApps,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Secret().UsedByApps(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
-			return ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
-		},
+
+		ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_usedByApps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Secret",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Secret_usedByApps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Secret_usedByJobs = graphql.FieldInfo[*executionContext]{Object: "Secret", ChildObject: "JobConnection", Args: (*executionContext).field_Secret_usedByJobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Secret_usedByJobs(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_usedByJobs(ctx, field)
-		},
+		&fieldInfo_Secret_usedByJobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Secret().UsedByJobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_usedByJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Secret",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Secret_usedByJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Secret_changes = graphql.FieldInfo[*executionContext]{Object: "Secret", ChildObject: "Change", Args: (*executionContext).field_Secret_changes_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Secret_changes(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Secret_changes(ctx, field)
-		},
+		&fieldInfo_Secret_changes,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Secret().Changes(ctx, obj, fc.Args["first"].(*int))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Change) graphql.Marshaler {
-			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Secret_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Secret",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Change(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Secret_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretChange_type = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_EventType}
 
 func (ec *executionContext) _SecretChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_type(ctx, field)
-		},
+		&fieldInfo_SecretChange_type,
 		func(ctx context.Context) (any, error) {
 			return obj.Type, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
-			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
-		},
+
+		ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "EventType")
-}
+
+var fieldInfo_SecretChange_cursor = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_Cursor, IsMethod: true}
 
 func (ec *executionContext) _SecretChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_cursor(ctx, field)
-		},
+		&fieldInfo_SecretChange_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
-			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
-		},
+
+		ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, true, false, "Cursor")
-}
+
+var fieldInfo_SecretChange_revision = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_Int64}
 
 func (ec *executionContext) _SecretChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_revision(ctx, field)
-		},
+		&fieldInfo_SecretChange_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Int64")
-}
+
+var fieldInfo_SecretChange_at = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_Time}
 
 func (ec *executionContext) _SecretChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_at(ctx, field)
-		},
+		&fieldInfo_SecretChange_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Time")
-}
+
+var fieldInfo_SecretChange_kind = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_ChangeKind, IsMethod: true}
 
 func (ec *executionContext) _SecretChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_kind(ctx, field)
-		},
+		&fieldInfo_SecretChange_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
-		},
+
+		ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, true, false, "ChangeKind")
-}
+
+var fieldInfo_SecretChange_objectId = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_ID}
 
 func (ec *executionContext) _SecretChange_objectId(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_objectId(ctx, field)
-		},
+		&fieldInfo_SecretChange_objectId,
 		func(ctx context.Context) (any, error) {
 			return obj.ObjectID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalOID2string(ctx, selections, v)
-		},
+
+		ec.marshalOID2string,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "ID")
-}
+
+var fieldInfo_SecretChange_reason = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_String}
 
 func (ec *executionContext) _SecretChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_reason(ctx, field)
-		},
+		&fieldInfo_SecretChange_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
-}
+
+var fieldInfo_SecretChange_actor = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_String}
 
 func (ec *executionContext) _SecretChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_actor(ctx, field)
-		},
+		&fieldInfo_SecretChange_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
-}
+
+var fieldInfo_SecretChange_actorKey = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_ID}
 
 func (ec *executionContext) _SecretChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_actorKey(ctx, field)
-		},
+		&fieldInfo_SecretChange_actorKey,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorKey, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "ID")
-}
+
+var fieldInfo_SecretChange_actorAddr = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_String}
 
 func (ec *executionContext) _SecretChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_actorAddr(ctx, field)
-		},
+		&fieldInfo_SecretChange_actorAddr,
 		func(ctx context.Context) (any, error) {
 			return obj.ActorAddr, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
-}
+
+var fieldInfo_SecretChange_previousStatus = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_String}
 
 func (ec *executionContext) _SecretChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_previousStatus(ctx, field)
-		},
+		&fieldInfo_SecretChange_previousStatus,
 		func(ctx context.Context) (any, error) {
 			return obj.PreviousStatus, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
-}
+
+var fieldInfo_SecretChange_status = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_String}
 
 func (ec *executionContext) _SecretChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_status(ctx, field)
-		},
+		&fieldInfo_SecretChange_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
-}
+
+var fieldInfo_SecretChange_left = graphql.FieldInfo[*executionContext]{Object: "SecretChange", Child: childFields_Boolean}
 
 func (ec *executionContext) _SecretChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_left(ctx, field)
-		},
+		&fieldInfo_SecretChange_left,
 		func(ctx context.Context) (any, error) {
 			return obj.Left, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Boolean")
-}
+
+var fieldInfo_SecretChange_secret = graphql.FieldInfo[*executionContext]{Object: "SecretChange", ChildObject: "Secret", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _SecretChange_secret(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretChange_secret(ctx, field)
-		},
+		&fieldInfo_SecretChange_secret,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.SecretChange().Secret(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
-			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
-		},
+
+		ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretChange_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SecretChange",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Secret(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretConnection_edges = graphql.FieldInfo[*executionContext]{Object: "SecretConnection", ChildObject: "SecretEdge"}
 
 func (ec *executionContext) _SecretConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretConnection_edges(ctx, field)
-		},
+		&fieldInfo_SecretConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.SecretEdge) graphql.Marshaler {
-			return ec.marshalNSecretEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNSecretEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SecretConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_SecretEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "SecretConnection", ChildObject: "Secret", IsMethod: true}
 
 func (ec *executionContext) _SecretConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretConnection_nodes(ctx, field)
-		},
+		&fieldInfo_SecretConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Secret) graphql.Marshaler {
-			return ec.marshalNSecret2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNSecret2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SecretConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Secret(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "SecretConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _SecretConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_SecretConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SecretConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "SecretConnection", Child: childFields_Int}
 
 func (ec *executionContext) _SecretConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_SecretConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretConnection", field, false, false, "Int")
-}
+
+var fieldInfo_SecretEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "SecretEdge", Child: childFields_String}
 
 func (ec *executionContext) _SecretEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.SecretEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretEdge_cursor(ctx, field)
-		},
+		&fieldInfo_SecretEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretEdge", field, false, false, "String")
-}
+
+var fieldInfo_SecretEdge_node = graphql.FieldInfo[*executionContext]{Object: "SecretEdge", ChildObject: "Secret"}
 
 func (ec *executionContext) _SecretEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.SecretEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretEdge_node(ctx, field)
-		},
+		&fieldInfo_SecretEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
-			return ec.marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
-		},
+
+		ec.marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SecretEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Secret(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SecretMount_path = graphql.FieldInfo[*executionContext]{Object: "SecretMount", Child: childFields_String}
 
 func (ec *executionContext) _SecretMount_path(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretMount_path(ctx, field)
-		},
+		&fieldInfo_SecretMount_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
-}
+
+var fieldInfo_SecretMount_id = graphql.FieldInfo[*executionContext]{Object: "SecretMount", Child: childFields_String}
 
 func (ec *executionContext) _SecretMount_id(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretMount_id(ctx, field)
-		},
+		&fieldInfo_SecretMount_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
-}
+
+var fieldInfo_SecretMount_uid = graphql.FieldInfo[*executionContext]{Object: "SecretMount", Child: childFields_Int}
 
 func (ec *executionContext) _SecretMount_uid(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretMount_uid(ctx, field)
-		},
+		&fieldInfo_SecretMount_uid,
 		func(ctx context.Context) (any, error) {
 			return obj.UID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "Int")
-}
+
+var fieldInfo_SecretMount_gid = graphql.FieldInfo[*executionContext]{Object: "SecretMount", Child: childFields_Int}
 
 func (ec *executionContext) _SecretMount_gid(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretMount_gid(ctx, field)
-		},
+		&fieldInfo_SecretMount_gid,
 		func(ctx context.Context) (any, error) {
 			return obj.GID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SecretMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "Int")
-}
+
+var fieldInfo_SecretMount_mode = graphql.FieldInfo[*executionContext]{Object: "SecretMount", Child: childFields_String}
 
 func (ec *executionContext) _SecretMount_mode(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretMount_mode(ctx, field)
-		},
+		&fieldInfo_SecretMount_mode,
 		func(ctx context.Context) (any, error) {
 			return obj.Mode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
-}
+
+var fieldInfo_SecretVariable_variable = graphql.FieldInfo[*executionContext]{Object: "SecretVariable", Child: childFields_String}
 
 func (ec *executionContext) _SecretVariable_variable(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretVariable_variable(ctx, field)
-		},
+		&fieldInfo_SecretVariable_variable,
 		func(ctx context.Context) (any, error) {
 			return obj.Variable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretVariable_variable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
-}
+
+var fieldInfo_SecretVariable_name = graphql.FieldInfo[*executionContext]{Object: "SecretVariable", Child: childFields_String}
 
 func (ec *executionContext) _SecretVariable_name(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretVariable_name(ctx, field)
-		},
+		&fieldInfo_SecretVariable_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretVariable_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
-}
+
+var fieldInfo_SecretVariable_id = graphql.FieldInfo[*executionContext]{Object: "SecretVariable", Child: childFields_String}
 
 func (ec *executionContext) _SecretVariable_id(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SecretVariable_id(ctx, field)
-		},
+		&fieldInfo_SecretVariable_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SecretVariable_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
-}
+
+var fieldInfo_SetSecretPayload_secret = graphql.FieldInfo[*executionContext]{Object: "SetSecretPayload", ChildObject: "Secret"}
 
 func (ec *executionContext) _SetSecretPayload_secret(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetSecretPayload_secret(ctx, field)
-		},
+		&fieldInfo_SetSecretPayload_secret,
 		func(ctx context.Context) (any, error) {
 			return obj.Secret, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
-			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
-		},
+
+		ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_SetSecretPayload_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "SetSecretPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Secret(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_SetSecretPayload_changed = graphql.FieldInfo[*executionContext]{Object: "SetSecretPayload", Child: childFields_Boolean}
 
 func (ec *executionContext) _SetSecretPayload_changed(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetSecretPayload_changed(ctx, field)
-		},
+		&fieldInfo_SetSecretPayload_changed,
 		func(ctx context.Context) (any, error) {
 			return obj.Changed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetSecretPayload_changed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "Boolean")
-}
+
+var fieldInfo_SetSecretPayload_apps = graphql.FieldInfo[*executionContext]{Object: "SetSecretPayload", Child: childFields_String}
 
 func (ec *executionContext) _SetSecretPayload_apps(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetSecretPayload_apps(ctx, field)
-		},
+		&fieldInfo_SetSecretPayload_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_SetSecretPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "String")
-}
+
+var fieldInfo_SetSecretPayload_revision = graphql.FieldInfo[*executionContext]{Object: "SetSecretPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _SetSecretPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_SetSecretPayload_revision(ctx, field)
-		},
+		&fieldInfo_SetSecretPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_SetSecretPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -1969,6 +1650,7 @@ func (ec *executionContext) _EnableEncryptionPayload(ctx context.Context, sel as
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2017,6 +1699,7 @@ func (ec *executionContext) _Encryption(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2075,6 +1758,7 @@ func (ec *executionContext) _NamedSecret(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2113,6 +1797,7 @@ func (ec *executionContext) _RemoveSecretPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2201,6 +1886,7 @@ func (ec *executionContext) _Secret(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2299,6 +1985,7 @@ func (ec *executionContext) _SecretChange(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2347,6 +2034,7 @@ func (ec *executionContext) _SecretConnection(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2385,6 +2073,7 @@ func (ec *executionContext) _SecretEdge(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2438,6 +2127,7 @@ func (ec *executionContext) _SecretMount(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2481,6 +2171,7 @@ func (ec *executionContext) _SecretVariable(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2529,6 +2220,7 @@ func (ec *executionContext) _SetSecretPayload(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2584,14 +2276,11 @@ func (ec *executionContext) marshalNSecret2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx context.Context, sel ast.SelectionSet, v *model.Secret) graphql.Marshaler {
@@ -2616,14 +2305,11 @@ func (ec *executionContext) marshalNSecretEdge2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNSecretEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNSecretEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdge(ctx context.Context, sel ast.SelectionSet, v *model.SecretEdge) graphql.Marshaler {
@@ -2680,14 +2366,11 @@ func (ec *executionContext) marshalONamedSecret2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNNamedSecret2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecret(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalONamedSecretInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecretᚄ(ctx context.Context, v any) ([]model.NamedSecret, error) {
@@ -2744,14 +2427,11 @@ func (ec *executionContext) marshalOSecretMount2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNSecretMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalOSecretMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx context.Context, v any) ([]model.SecretMount, error) {
@@ -2780,14 +2460,11 @@ func (ec *executionContext) marshalOSecretVariable2ᚕgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNSecretVariable2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariable(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalOSecretVariableInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariableᚄ(ctx context.Context, v any) ([]model.SecretVariable, error) {

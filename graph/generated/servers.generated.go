@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -24,234 +23,204 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_RemoveServerPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveServerPayload", Child: childFields_Int64}
+
 func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveServerPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveServerPayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveServerPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveServerPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveServerPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Server_name = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_String}
 
 func (ec *executionContext) _Server_name(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_name(ctx, field)
-		},
+		&fieldInfo_Server_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
-}
+
+var fieldInfo_Server_address = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_String}
 
 func (ec *executionContext) _Server_address(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_address(ctx, field)
-		},
+		&fieldInfo_Server_address,
 		func(ctx context.Context) (any, error) {
 			return obj.Address, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
-}
+
+var fieldInfo_Server_role = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_ServerRole}
 
 func (ec *executionContext) _Server_role(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_role(ctx, field)
-		},
+		&fieldInfo_Server_role,
 		func(ctx context.Context) (any, error) {
 			return obj.Role, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServerRole) graphql.Marshaler {
-			return ec.marshalNServerRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServerRole(ctx, selections, v)
-		},
+
+		ec.marshalNServerRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServerRole,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerRole")
-}
+
+var fieldInfo_Server_status = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_ServerStatus}
 
 func (ec *executionContext) _Server_status(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_status(ctx, field)
-		},
+		&fieldInfo_Server_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.ServerStatus) graphql.Marshaler {
-			return ec.marshalNServerStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServerStatus(ctx, selections, v)
-		},
+
+		ec.marshalNServerStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServerStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerStatus")
-}
+
+var fieldInfo_Server_votes = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_Boolean}
 
 func (ec *executionContext) _Server_votes(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_votes(ctx, field)
-		},
+		&fieldInfo_Server_votes,
 		func(ctx context.Context) (any, error) {
 			return obj.Votes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_votes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
-}
+
+var fieldInfo_Server_version = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_String}
 
 func (ec *executionContext) _Server_version(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_version(ctx, field)
-		},
+		&fieldInfo_Server_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
-}
+
+var fieldInfo_Server_lastContact = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_Time}
 
 func (ec *executionContext) _Server_lastContact(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_lastContact(ctx, field)
-		},
+		&fieldInfo_Server_lastContact,
 		func(ctx context.Context) (any, error) {
 			return obj.LastContact, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Server_lastContact(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "Time")
-}
+
+var fieldInfo_Server_problems = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_String}
 
 func (ec *executionContext) _Server_problems(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_problems(ctx, field)
-		},
+		&fieldInfo_Server_problems,
 		func(ctx context.Context) (any, error) {
 			return obj.Problems, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Server_problems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
-}
+
+var fieldInfo_Server_upgradeNext = graphql.FieldInfo[*executionContext]{Object: "Server", Child: childFields_Boolean}
 
 func (ec *executionContext) _Server_upgradeNext(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Server_upgradeNext(ctx, field)
-		},
+		&fieldInfo_Server_upgradeNext,
 		func(ctx context.Context) (any, error) {
 			return obj.UpgradeNext, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_Server_upgradeNext(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -318,6 +287,7 @@ func (ec *executionContext) _RemoveServerPayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -391,6 +361,7 @@ func (ec *executionContext) _Server(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -465,14 +436,11 @@ func (ec *executionContext) marshalOServer2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNServer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServer(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 // endregion ***************************** type.gotpl *****************************

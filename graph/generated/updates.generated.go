@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/muster-cloud/muster/model"
@@ -24,2402 +23,1964 @@ import (
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_CancelRehearsalPayload_rehearsal = graphql.FieldInfo[*executionContext]{Object: "CancelRehearsalPayload", ChildObject: "Rehearsal"}
+
 func (ec *executionContext) _CancelRehearsalPayload_rehearsal(ctx context.Context, field graphql.CollectedField, obj *CancelRehearsalPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelRehearsalPayload_rehearsal(ctx, field)
-		},
+		&fieldInfo_CancelRehearsalPayload_rehearsal,
 		func(ctx context.Context) (any, error) {
 			return obj.Rehearsal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Rehearsal) graphql.Marshaler {
-			return ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal(ctx, selections, v)
-		},
+
+		ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CancelRehearsalPayload_rehearsal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CancelRehearsalPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Rehearsal(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CancelRehearsalPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CancelRehearsalPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CancelRehearsalPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelRehearsalPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CancelRehearsalPayload_revision(ctx, field)
-		},
+		&fieldInfo_CancelRehearsalPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CancelRehearsalPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CancelRehearsalPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CheckProjectTagsPayload_following = graphql.FieldInfo[*executionContext]{Object: "CheckProjectTagsPayload", ChildObject: "ProjectFollowing"}
 
 func (ec *executionContext) _CheckProjectTagsPayload_following(ctx context.Context, field graphql.CollectedField, obj *CheckProjectTagsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckProjectTagsPayload_following(ctx, field)
-		},
+		&fieldInfo_CheckProjectTagsPayload_following,
 		func(ctx context.Context) (any, error) {
 			return obj.Following, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectFollowing) graphql.Marshaler {
-			return ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing(ctx, selections, v)
-		},
+
+		ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CheckProjectTagsPayload_following(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CheckProjectTagsPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectFollowing(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CheckProjectTagsPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CheckProjectTagsPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CheckProjectTagsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CheckProjectTagsPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CheckProjectTagsPayload_revision(ctx, field)
-		},
+		&fieldInfo_CheckProjectTagsPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CheckProjectTagsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CheckProjectTagsPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CopiedVolume_name = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_String}
 
 func (ec *executionContext) _CopiedVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_name(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "String")
-}
+
+var fieldInfo_CopiedVolume_from = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_String}
 
 func (ec *executionContext) _CopiedVolume_from(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_from(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_from,
 		func(ctx context.Context) (any, error) {
 			return obj.From, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "String")
-}
+
+var fieldInfo_CopiedVolume_backup = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_String}
 
 func (ec *executionContext) _CopiedVolume_backup(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_backup(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_backup,
 		func(ctx context.Context) (any, error) {
 			return obj.Backup, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "String")
-}
+
+var fieldInfo_CopiedVolume_dataAt = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_Time}
 
 func (ec *executionContext) _CopiedVolume_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_dataAt(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "Time")
-}
+
+var fieldInfo_CopiedVolume_size = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_Int64}
 
 func (ec *executionContext) _CopiedVolume_size(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_size(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_size,
 		func(ctx context.Context) (any, error) {
 			return obj.Size, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "Int64")
-}
+
+var fieldInfo_CopiedVolume_node = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_ID}
 
 func (ec *executionContext) _CopiedVolume_node(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_node(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
-			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
-		},
+
+		ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "ID")
-}
+
+var fieldInfo_CopiedVolume_kept = graphql.FieldInfo[*executionContext]{Object: "CopiedVolume", Child: childFields_String}
 
 func (ec *executionContext) _CopiedVolume_kept(ctx context.Context, field graphql.CollectedField, obj *model.CopiedVolume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopiedVolume_kept(ctx, field)
-		},
+		&fieldInfo_CopiedVolume_kept,
 		func(ctx context.Context) (any, error) {
 			return obj.Kept, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopiedVolume_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopiedVolume", field, false, false, "String")
-}
+
+var fieldInfo_CopyPlan_copy = graphql.FieldInfo[*executionContext]{Object: "CopyPlan", ChildObject: "ProjectCopy"}
 
 func (ec *executionContext) _CopyPlan_copy(ctx context.Context, field graphql.CollectedField, obj *model.CopyPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyPlan_copy(ctx, field)
-		},
+		&fieldInfo_CopyPlan_copy,
 		func(ctx context.Context) (any, error) {
 			return obj.Copy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectCopy) graphql.Marshaler {
-			return ec.marshalNProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy(ctx, selections, v)
-		},
+
+		ec.marshalNProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopyPlan_copy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CopyPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectCopy(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CopyPlan_apps = graphql.FieldInfo[*executionContext]{Object: "CopyPlan", Child: childFields_String}
 
 func (ec *executionContext) _CopyPlan_apps(ctx context.Context, field graphql.CollectedField, obj *model.CopyPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyPlan_apps(ctx, field)
-		},
+		&fieldInfo_CopyPlan_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopyPlan_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopyPlan", field, false, false, "String")
-}
+
+var fieldInfo_CopyPlan_dropped = graphql.FieldInfo[*executionContext]{Object: "CopyPlan", Child: childFields_String}
 
 func (ec *executionContext) _CopyPlan_dropped(ctx context.Context, field graphql.CollectedField, obj *model.CopyPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyPlan_dropped(ctx, field)
-		},
+		&fieldInfo_CopyPlan_dropped,
 		func(ctx context.Context) (any, error) {
 			return obj.Dropped, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopyPlan_dropped(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopyPlan", field, false, false, "String")
-}
+
+var fieldInfo_CopyPlan_warnings = graphql.FieldInfo[*executionContext]{Object: "CopyPlan", ChildObject: "Warning"}
 
 func (ec *executionContext) _CopyPlan_warnings(ctx context.Context, field graphql.CollectedField, obj *model.CopyPlan) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyPlan_warnings(ctx, field)
-		},
+		&fieldInfo_CopyPlan_warnings,
 		func(ctx context.Context) (any, error) {
 			return obj.Warnings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
-			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopyPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CopyPlan",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Warning(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CopyProjectPayload_plan = graphql.FieldInfo[*executionContext]{Object: "CopyProjectPayload", ChildObject: "CopyPlan"}
 
 func (ec *executionContext) _CopyProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *CopyProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyProjectPayload_plan(ctx, field)
-		},
+		&fieldInfo_CopyProjectPayload_plan,
 		func(ctx context.Context) (any, error) {
 			return obj.Plan, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.CopyPlan) graphql.Marshaler {
-			return ec.marshalOCopyPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyPlan(ctx, selections, v)
-		},
+
+		ec.marshalOCopyPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyPlan,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CopyProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CopyProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CopyPlan(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CopyProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "CopyProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CopyProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CopyProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CopyProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_CopyProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CopyProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CopyProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_FollowProjectPayload_following = graphql.FieldInfo[*executionContext]{Object: "FollowProjectPayload", ChildObject: "ProjectFollowing"}
 
 func (ec *executionContext) _FollowProjectPayload_following(ctx context.Context, field graphql.CollectedField, obj *FollowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowProjectPayload_following(ctx, field)
-		},
+		&fieldInfo_FollowProjectPayload_following,
 		func(ctx context.Context) (any, error) {
 			return obj.Following, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectFollowing) graphql.Marshaler {
-			return ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing(ctx, selections, v)
-		},
+
+		ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FollowProjectPayload_following(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "FollowProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectFollowing(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_FollowProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "FollowProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _FollowProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *FollowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_FollowProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_FollowedTag_reference = graphql.FieldInfo[*executionContext]{Object: "FollowedTag", Child: childFields_String}
 
 func (ec *executionContext) _FollowedTag_reference(ctx context.Context, field graphql.CollectedField, obj *model.FollowedTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowedTag_reference(ctx, field)
-		},
+		&fieldInfo_FollowedTag_reference,
 		func(ctx context.Context) (any, error) {
 			return obj.Reference, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowedTag_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowedTag", field, false, false, "String")
-}
+
+var fieldInfo_FollowedTag_apps = graphql.FieldInfo[*executionContext]{Object: "FollowedTag", Child: childFields_String}
 
 func (ec *executionContext) _FollowedTag_apps(ctx context.Context, field graphql.CollectedField, obj *model.FollowedTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowedTag_apps(ctx, field)
-		},
+		&fieldInfo_FollowedTag_apps,
 		func(ctx context.Context) (any, error) {
 			return obj.Apps, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowedTag_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowedTag", field, false, false, "String")
-}
+
+var fieldInfo_FollowedTag_running = graphql.FieldInfo[*executionContext]{Object: "FollowedTag", Child: childFields_String}
 
 func (ec *executionContext) _FollowedTag_running(ctx context.Context, field graphql.CollectedField, obj *model.FollowedTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowedTag_running(ctx, field)
-		},
+		&fieldInfo_FollowedTag_running,
 		func(ctx context.Context) (any, error) {
 			return obj.Running, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowedTag_running(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowedTag", field, false, false, "String")
-}
+
+var fieldInfo_FollowedTag_latest = graphql.FieldInfo[*executionContext]{Object: "FollowedTag", Child: childFields_String}
 
 func (ec *executionContext) _FollowedTag_latest(ctx context.Context, field graphql.CollectedField, obj *model.FollowedTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowedTag_latest(ctx, field)
-		},
+		&fieldInfo_FollowedTag_latest,
 		func(ctx context.Context) (any, error) {
 			return obj.Latest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowedTag_latest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowedTag", field, false, false, "String")
-}
+
+var fieldInfo_FollowedTag_rejected = graphql.FieldInfo[*executionContext]{Object: "FollowedTag", Child: childFields_Boolean}
 
 func (ec *executionContext) _FollowedTag_rejected(ctx context.Context, field graphql.CollectedField, obj *model.FollowedTag) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FollowedTag_rejected(ctx, field)
-		},
+		&fieldInfo_FollowedTag_rejected,
 		func(ctx context.Context) (any, error) {
 			return obj.Rejected, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FollowedTag_rejected(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FollowedTag", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectCopy_name = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_String}
 
 func (ec *executionContext) _ProjectCopy_name(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_name(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "String")
-}
+
+var fieldInfo_ProjectCopy_copyOf = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_String}
 
 func (ec *executionContext) _ProjectCopy_copyOf(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_copyOf(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_copyOf,
 		func(ctx context.Context) (any, error) {
 			return obj.CopyOf, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_copyOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "String")
-}
+
+var fieldInfo_ProjectCopy_version = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_Int}
 
 func (ec *executionContext) _ProjectCopy_version(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_version(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "Int")
-}
+
+var fieldInfo_ProjectCopy_dataAt = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectCopy_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_dataAt(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectCopy_createdAt = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectCopy_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_createdAt(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectCopy_expiresAt = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectCopy_expiresAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_expiresAt(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_expiresAt,
 		func(ctx context.Context) (any, error) {
 			return obj.ExpiresAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectCopy_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_String}
 
 func (ec *executionContext) _ProjectCopy_actor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_actor(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "String")
-}
+
+var fieldInfo_ProjectCopy_purpose = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_CopyPurpose}
 
 func (ec *executionContext) _ProjectCopy_purpose(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_purpose(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_purpose,
 		func(ctx context.Context) (any, error) {
 			return obj.Purpose, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.CopyPurpose) graphql.Marshaler {
-			return ec.marshalNCopyPurpose2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyPurpose(ctx, selections, v)
-		},
+
+		ec.marshalNCopyPurpose2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyPurpose,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_purpose(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "CopyPurpose")
-}
+
+var fieldInfo_ProjectCopy_owner = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_String}
 
 func (ec *executionContext) _ProjectCopy_owner(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_owner(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_owner,
 		func(ctx context.Context) (any, error) {
 			return obj.Owner, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "String")
-}
+
+var fieldInfo_ProjectCopy_status = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_CopyStatus}
 
 func (ec *executionContext) _ProjectCopy_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_status(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.CopyStatus) graphql.Marshaler {
-			return ec.marshalNCopyStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyStatus(ctx, selections, v)
-		},
+
+		ec.marshalNCopyStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "CopyStatus")
-}
+
+var fieldInfo_ProjectCopy_statusReason = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_String}
 
 func (ec *executionContext) _ProjectCopy_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_statusReason(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, false, false, "String")
-}
+
+var fieldInfo_ProjectCopy_volumes = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", ChildObject: "CopiedVolume"}
 
 func (ec *executionContext) _ProjectCopy_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_volumes(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_volumes,
 		func(ctx context.Context) (any, error) {
 			return obj.Volumes, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.CopiedVolume) graphql.Marshaler {
-			return ec.marshalNCopiedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopiedVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNCopiedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopiedVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectCopy",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CopiedVolume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectCopy_severity = graphql.FieldInfo[*executionContext]{Object: "ProjectCopy", Child: childFields_Severity, IsMethod: true}
 
 func (ec *executionContext) _ProjectCopy_severity(ctx context.Context, field graphql.CollectedField, obj *model.ProjectCopy) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectCopy_severity(ctx, field)
-		},
+		&fieldInfo_ProjectCopy_severity,
 		func(ctx context.Context) (any, error) {
 			return obj.Severity(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
-			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
-		},
+
+		ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectCopy_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectCopy", field, true, false, "Severity")
-}
+
+var fieldInfo_ProjectFollowing_project = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_String}
 
 func (ec *executionContext) _ProjectFollowing_project(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_project(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "String")
-}
+
+var fieldInfo_ProjectFollowing_schedule = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_String}
 
 func (ec *executionContext) _ProjectFollowing_schedule(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_schedule(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_schedule,
 		func(ctx context.Context) (any, error) {
 			return obj.Schedule, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_schedule(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "String")
-}
+
+var fieldInfo_ProjectFollowing_timeZone = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_String}
 
 func (ec *executionContext) _ProjectFollowing_timeZone(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_timeZone(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_timeZone,
 		func(ctx context.Context) (any, error) {
 			return obj.TimeZone, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_timeZone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "String")
-}
+
+var fieldInfo_ProjectFollowing_apply = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_Boolean}
 
 func (ec *executionContext) _ProjectFollowing_apply(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_apply(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_apply,
 		func(ctx context.Context) (any, error) {
 			return obj.Apply, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_apply(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "Boolean")
-}
+
+var fieldInfo_ProjectFollowing_actor = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_String}
 
 func (ec *executionContext) _ProjectFollowing_actor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_actor(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "String")
-}
+
+var fieldInfo_ProjectFollowing_status = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_FollowingStatus}
 
 func (ec *executionContext) _ProjectFollowing_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_status(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.FollowingStatus) graphql.Marshaler {
-			return ec.marshalNFollowingStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowingStatus(ctx, selections, v)
-		},
+
+		ec.marshalNFollowingStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowingStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "FollowingStatus")
-}
+
+var fieldInfo_ProjectFollowing_nextAt = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectFollowing_nextAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_nextAt(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_nextAt,
 		func(ctx context.Context) (any, error) {
 			return obj.NextAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_nextAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectFollowing_lookedAt = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_Time}
 
 func (ec *executionContext) _ProjectFollowing_lookedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_lookedAt(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_lookedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.LookedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_lookedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "Time")
-}
+
+var fieldInfo_ProjectFollowing_problem = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", Child: childFields_String}
 
 func (ec *executionContext) _ProjectFollowing_problem(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_problem(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_problem,
 		func(ctx context.Context) (any, error) {
 			return obj.Problem, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ProjectFollowing", field, false, false, "String")
-}
+
+var fieldInfo_ProjectFollowing_tags = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", ChildObject: "FollowedTag"}
 
 func (ec *executionContext) _ProjectFollowing_tags(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_tags(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_tags,
 		func(ctx context.Context) (any, error) {
 			return obj.Tags, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.FollowedTag) graphql.Marshaler {
-			return ec.marshalNFollowedTag2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowedTagᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFollowedTag2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowedTagᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_tags(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectFollowing",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FollowedTag(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ProjectFollowing_updates = graphql.FieldInfo[*executionContext]{Object: "ProjectFollowing", ChildObject: "TagUpdate"}
 
 func (ec *executionContext) _ProjectFollowing_updates(ctx context.Context, field graphql.CollectedField, obj *model.ProjectFollowing) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ProjectFollowing_updates(ctx, field)
-		},
+		&fieldInfo_ProjectFollowing_updates,
 		func(ctx context.Context) (any, error) {
 			return obj.Updates, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.TagUpdate) graphql.Marshaler {
-			return ec.marshalNTagUpdate2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdateᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNTagUpdate2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdateᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ProjectFollowing_updates(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ProjectFollowing",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TagUpdate(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Rehearsal_id = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_ID}
 
 func (ec *executionContext) _Rehearsal_id(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_id(ctx, field)
-		},
+		&fieldInfo_Rehearsal_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "ID")
-}
+
+var fieldInfo_Rehearsal_project = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_String}
 
 func (ec *executionContext) _Rehearsal_project(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_project(ctx, field)
-		},
+		&fieldInfo_Rehearsal_project,
 		func(ctx context.Context) (any, error) {
 			return obj.Project, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "String")
-}
+
+var fieldInfo_Rehearsal_copy = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_String}
 
 func (ec *executionContext) _Rehearsal_copy(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_copy(ctx, field)
-		},
+		&fieldInfo_Rehearsal_copy,
 		func(ctx context.Context) (any, error) {
 			return obj.Copy, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_copy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "String")
-}
+
+var fieldInfo_Rehearsal_status = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_RehearsalStatus}
 
 func (ec *executionContext) _Rehearsal_status(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_status(ctx, field)
-		},
+		&fieldInfo_Rehearsal_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.RehearsalStatus) graphql.Marshaler {
-			return ec.marshalNRehearsalStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalStatus(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "RehearsalStatus")
-}
+
+var fieldInfo_Rehearsal_result = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_RehearsalResult}
 
 func (ec *executionContext) _Rehearsal_result(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_result(ctx, field)
-		},
+		&fieldInfo_Rehearsal_result,
 		func(ctx context.Context) (any, error) {
 			return obj.Result, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.RehearsalResult) graphql.Marshaler {
-			return ec.marshalNRehearsalResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalResult(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalResult,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_result(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "RehearsalResult")
-}
+
+var fieldInfo_Rehearsal_statusReason = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_String}
 
 func (ec *executionContext) _Rehearsal_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_statusReason(ctx, field)
-		},
+		&fieldInfo_Rehearsal_statusReason,
 		func(ctx context.Context) (any, error) {
 			return obj.StatusReason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "String")
-}
+
+var fieldInfo_Rehearsal_apply = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Boolean}
 
 func (ec *executionContext) _Rehearsal_apply(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_apply(ctx, field)
-		},
+		&fieldInfo_Rehearsal_apply,
 		func(ctx context.Context) (any, error) {
 			return obj.Apply, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_apply(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Boolean")
-}
+
+var fieldInfo_Rehearsal_baseVersion = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Int}
 
 func (ec *executionContext) _Rehearsal_baseVersion(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_baseVersion(ctx, field)
-		},
+		&fieldInfo_Rehearsal_baseVersion,
 		func(ctx context.Context) (any, error) {
 			return obj.BaseVersion, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_baseVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Int")
-}
+
+var fieldInfo_Rehearsal_version = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Int}
 
 func (ec *executionContext) _Rehearsal_version(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_version(ctx, field)
-		},
+		&fieldInfo_Rehearsal_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Int")
-}
+
+var fieldInfo_Rehearsal_notApplied = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_String}
 
 func (ec *executionContext) _Rehearsal_notApplied(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_notApplied(ctx, field)
-		},
+		&fieldInfo_Rehearsal_notApplied,
 		func(ctx context.Context) (any, error) {
 			return obj.NotApplied, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_notApplied(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "String")
-}
+
+var fieldInfo_Rehearsal_images = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Map}
 
 func (ec *executionContext) _Rehearsal_images(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_images(ctx, field)
-		},
+		&fieldInfo_Rehearsal_images,
 		func(ctx context.Context) (any, error) {
 			return obj.Images, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
-			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
-		},
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Map")
-}
+
+var fieldInfo_Rehearsal_checks = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", ChildObject: "RehearsalCheck"}
 
 func (ec *executionContext) _Rehearsal_checks(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_checks(ctx, field)
-		},
+		&fieldInfo_Rehearsal_checks,
 		func(ctx context.Context) (any, error) {
 			return obj.Checks, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.RehearsalCheck) graphql.Marshaler {
-			return ec.marshalNRehearsalCheck2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheckᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalCheck2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheckᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Rehearsal",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RehearsalCheck(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Rehearsal_dataAt = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Time}
 
 func (ec *executionContext) _Rehearsal_dataAt(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_dataAt(ctx, field)
-		},
+		&fieldInfo_Rehearsal_dataAt,
 		func(ctx context.Context) (any, error) {
 			return obj.DataAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Time")
-}
+
+var fieldInfo_Rehearsal_copyTime = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Duration}
 
 func (ec *executionContext) _Rehearsal_copyTime(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_copyTime(ctx, field)
-		},
+		&fieldInfo_Rehearsal_copyTime,
 		func(ctx context.Context) (any, error) {
 			return obj.CopyTime, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_copyTime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Duration")
-}
+
+var fieldInfo_Rehearsal_controlTime = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Duration}
 
 func (ec *executionContext) _Rehearsal_controlTime(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_controlTime(ctx, field)
-		},
+		&fieldInfo_Rehearsal_controlTime,
 		func(ctx context.Context) (any, error) {
 			return obj.ControlTime, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_controlTime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Duration")
-}
+
+var fieldInfo_Rehearsal_updateTime = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Duration}
 
 func (ec *executionContext) _Rehearsal_updateTime(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_updateTime(ctx, field)
-		},
+		&fieldInfo_Rehearsal_updateTime,
 		func(ctx context.Context) (any, error) {
 			return obj.UpdateTime, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_updateTime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Duration")
-}
+
+var fieldInfo_Rehearsal_migrationTime = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Duration}
 
 func (ec *executionContext) _Rehearsal_migrationTime(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_migrationTime(ctx, field)
-		},
+		&fieldInfo_Rehearsal_migrationTime,
 		func(ctx context.Context) (any, error) {
 			return obj.MigrationTime, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_migrationTime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Duration")
-}
+
+var fieldInfo_Rehearsal_actor = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_String}
 
 func (ec *executionContext) _Rehearsal_actor(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_actor(ctx, field)
-		},
+		&fieldInfo_Rehearsal_actor,
 		func(ctx context.Context) (any, error) {
 			return obj.Actor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "String")
-}
+
+var fieldInfo_Rehearsal_createdAt = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Time}
 
 func (ec *executionContext) _Rehearsal_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_createdAt(ctx, field)
-		},
+		&fieldInfo_Rehearsal_createdAt,
 		func(ctx context.Context) (any, error) {
 			return obj.CreatedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Time")
-}
+
+var fieldInfo_Rehearsal_endedAt = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", Child: childFields_Time}
 
 func (ec *executionContext) _Rehearsal_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_endedAt(ctx, field)
-		},
+		&fieldInfo_Rehearsal_endedAt,
 		func(ctx context.Context) (any, error) {
 			return obj.EndedAt, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
-			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalOTime2ᚖtimeᚐTime,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Rehearsal", field, false, false, "Time")
-}
+
+var fieldInfo_Rehearsal_report = graphql.FieldInfo[*executionContext]{Object: "Rehearsal", ChildObject: "RehearsalReport"}
 
 func (ec *executionContext) _Rehearsal_report(ctx context.Context, field graphql.CollectedField, obj *model.Rehearsal) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Rehearsal_report(ctx, field)
-		},
+		&fieldInfo_Rehearsal_report,
 		func(ctx context.Context) (any, error) {
 			return obj.Report, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.RehearsalReport) graphql.Marshaler {
-			return ec.marshalORehearsalReport2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalReport(ctx, selections, v)
-		},
+
+		ec.marshalORehearsalReport2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalReport,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Rehearsal_report(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Rehearsal",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RehearsalReport(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RehearsalCheck_kind = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_RehearsalCheckKind}
 
 func (ec *executionContext) _RehearsalCheck_kind(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_kind(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_kind,
 		func(ctx context.Context) (any, error) {
 			return obj.Kind, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.RehearsalCheckKind) graphql.Marshaler {
-			return ec.marshalNRehearsalCheckKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheckKind(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalCheckKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheckKind,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "RehearsalCheckKind")
-}
+
+var fieldInfo_RehearsalCheck_app = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalCheck_app(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_app(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_app,
 		func(ctx context.Context) (any, error) {
 			return obj.App, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalCheck_host = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalCheck_host(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_host(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_host,
 		func(ctx context.Context) (any, error) {
 			return obj.Host, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalCheck_before = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalCheck_before(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_before(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_before,
 		func(ctx context.Context) (any, error) {
 			return obj.Before, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalCheck_after = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalCheck_after(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_after(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_after,
 		func(ctx context.Context) (any, error) {
 			return obj.After, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalCheck_passed = graphql.FieldInfo[*executionContext]{Object: "RehearsalCheck", Child: childFields_Boolean}
 
 func (ec *executionContext) _RehearsalCheck_passed(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalCheck) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalCheck_passed(ctx, field)
-		},
+		&fieldInfo_RehearsalCheck_passed,
 		func(ctx context.Context) (any, error) {
 			return obj.Passed, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalCheck_passed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalCheck", field, false, false, "Boolean")
-}
+
+var fieldInfo_RehearsalFinding_subject = graphql.FieldInfo[*executionContext]{Object: "RehearsalFinding", Child: childFields_RehearsalSubject}
 
 func (ec *executionContext) _RehearsalFinding_subject(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalFinding_subject(ctx, field)
-		},
+		&fieldInfo_RehearsalFinding_subject,
 		func(ctx context.Context) (any, error) {
 			return obj.Subject, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.RehearsalSubject) graphql.Marshaler {
-			return ec.marshalNRehearsalSubject2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalSubject(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalSubject2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalSubject,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalFinding_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalFinding", field, false, false, "RehearsalSubject")
-}
+
+var fieldInfo_RehearsalFinding_text = graphql.FieldInfo[*executionContext]{Object: "RehearsalFinding", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalFinding_text(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalFinding_text(ctx, field)
-		},
+		&fieldInfo_RehearsalFinding_text,
 		func(ctx context.Context) (any, error) {
 			return obj.Text, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalFinding_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalFinding", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalFinding_stops = graphql.FieldInfo[*executionContext]{Object: "RehearsalFinding", Child: childFields_Boolean}
 
 func (ec *executionContext) _RehearsalFinding_stops(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalFinding) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalFinding_stops(ctx, field)
-		},
+		&fieldInfo_RehearsalFinding_stops,
 		func(ctx context.Context) (any, error) {
 			return obj.Stops, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalFinding_stops(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalFinding", field, false, false, "Boolean")
-}
+
+var fieldInfo_RehearsalReport_pages = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Int}
 
 func (ec *executionContext) _RehearsalReport_pages(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_pages(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_pages,
 		func(ctx context.Context) (any, error) {
 			return obj.Pages, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_pages(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Int")
-}
+
+var fieldInfo_RehearsalReport_samePages = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Int}
 
 func (ec *executionContext) _RehearsalReport_samePages(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_samePages(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_samePages,
 		func(ctx context.Context) (any, error) {
 			return obj.SamePages, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_samePages(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Int")
-}
+
+var fieldInfo_RehearsalReport_tables = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Int}
 
 func (ec *executionContext) _RehearsalReport_tables(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_tables(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_tables,
 		func(ctx context.Context) (any, error) {
 			return obj.Tables, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_tables(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Int")
-}
+
+var fieldInfo_RehearsalReport_sameTables = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Int}
 
 func (ec *executionContext) _RehearsalReport_sameTables(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_sameTables(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_sameTables,
 		func(ctx context.Context) (any, error) {
 			return obj.SameTables, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_sameTables(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Int")
-}
+
+var fieldInfo_RehearsalReport_longestWait = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Duration}
 
 func (ec *executionContext) _RehearsalReport_longestWait(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_longestWait(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_longestWait,
 		func(ctx context.Context) (any, error) {
 			return obj.LongestWait, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
-			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
-		},
+
+		ec.marshalNDuration2timeᚐDuration,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_longestWait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Duration")
-}
+
+var fieldInfo_RehearsalReport_findings = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", ChildObject: "RehearsalFinding"}
 
 func (ec *executionContext) _RehearsalReport_findings(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_findings(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_findings,
 		func(ctx context.Context) (any, error) {
 			return obj.Findings, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.RehearsalFinding) graphql.Marshaler {
-			return ec.marshalNRehearsalFinding2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalFindingᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNRehearsalFinding2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalFindingᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RehearsalReport",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RehearsalFinding(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RehearsalReport_notChecked = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_String}
 
 func (ec *executionContext) _RehearsalReport_notChecked(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_notChecked(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_notChecked,
 		func(ctx context.Context) (any, error) {
 			return obj.NotChecked, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_notChecked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "String")
-}
+
+var fieldInfo_RehearsalReport_acceptable = graphql.FieldInfo[*executionContext]{Object: "RehearsalReport", Child: childFields_Boolean}
 
 func (ec *executionContext) _RehearsalReport_acceptable(ctx context.Context, field graphql.CollectedField, obj *model.RehearsalReport) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearsalReport_acceptable(ctx, field)
-		},
+		&fieldInfo_RehearsalReport_acceptable,
 		func(ctx context.Context) (any, error) {
 			return obj.Acceptable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearsalReport_acceptable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearsalReport", field, false, false, "Boolean")
-}
+
+var fieldInfo_RehearseComposePayload_rehearsal = graphql.FieldInfo[*executionContext]{Object: "RehearseComposePayload", ChildObject: "Rehearsal"}
 
 func (ec *executionContext) _RehearseComposePayload_rehearsal(ctx context.Context, field graphql.CollectedField, obj *RehearseComposePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearseComposePayload_rehearsal(ctx, field)
-		},
+		&fieldInfo_RehearseComposePayload_rehearsal,
 		func(ctx context.Context) (any, error) {
 			return obj.Rehearsal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Rehearsal) graphql.Marshaler {
-			return ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal(ctx, selections, v)
-		},
+
+		ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RehearseComposePayload_rehearsal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RehearseComposePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Rehearsal(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RehearseComposePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RehearseComposePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RehearseComposePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RehearseComposePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearseComposePayload_revision(ctx, field)
-		},
+		&fieldInfo_RehearseComposePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearseComposePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearseComposePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RehearseProjectPayload_rehearsal = graphql.FieldInfo[*executionContext]{Object: "RehearseProjectPayload", ChildObject: "Rehearsal"}
 
 func (ec *executionContext) _RehearseProjectPayload_rehearsal(ctx context.Context, field graphql.CollectedField, obj *RehearseProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearseProjectPayload_rehearsal(ctx, field)
-		},
+		&fieldInfo_RehearseProjectPayload_rehearsal,
 		func(ctx context.Context) (any, error) {
 			return obj.Rehearsal, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Rehearsal) graphql.Marshaler {
-			return ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal(ctx, selections, v)
-		},
+
+		ec.marshalORehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RehearseProjectPayload_rehearsal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RehearseProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Rehearsal(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RehearseProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "RehearseProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RehearseProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RehearseProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RehearseProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_RehearseProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RehearseProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RehearseProjectPayload", field, false, false, "Int64")
-}
+
+var fieldInfo_TagUpdate_tags = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", ChildObject: "FollowedTag"}
 
 func (ec *executionContext) _TagUpdate_tags(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_tags(ctx, field)
-		},
+		&fieldInfo_TagUpdate_tags,
 		func(ctx context.Context) (any, error) {
 			return obj.Tags, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []model.FollowedTag) graphql.Marshaler {
-			return ec.marshalNFollowedTag2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowedTagᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNFollowedTag2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowedTagᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_tags(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "TagUpdate",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_FollowedTag(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_TagUpdate_outcome = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", Child: childFields_TagUpdateOutcome}
 
 func (ec *executionContext) _TagUpdate_outcome(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_outcome(ctx, field)
-		},
+		&fieldInfo_TagUpdate_outcome,
 		func(ctx context.Context) (any, error) {
 			return obj.Outcome, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.TagUpdateOutcome) graphql.Marshaler {
-			return ec.marshalNTagUpdateOutcome2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdateOutcome(ctx, selections, v)
-		},
+
+		ec.marshalNTagUpdateOutcome2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdateOutcome,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TagUpdate", field, false, false, "TagUpdateOutcome")
-}
+
+var fieldInfo_TagUpdate_reason = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", Child: childFields_String}
 
 func (ec *executionContext) _TagUpdate_reason(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_reason(ctx, field)
-		},
+		&fieldInfo_TagUpdate_reason,
 		func(ctx context.Context) (any, error) {
 			return obj.Reason, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TagUpdate", field, false, false, "String")
-}
+
+var fieldInfo_TagUpdate_rehearsalId = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", Child: childFields_String}
 
 func (ec *executionContext) _TagUpdate_rehearsalId(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_rehearsalId(ctx, field)
-		},
+		&fieldInfo_TagUpdate_rehearsalId,
 		func(ctx context.Context) (any, error) {
 			return obj.RehearsalID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_rehearsalId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TagUpdate", field, false, false, "String")
-}
+
+var fieldInfo_TagUpdate_version = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", Child: childFields_Int}
 
 func (ec *executionContext) _TagUpdate_version(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_version(ctx, field)
-		},
+		&fieldInfo_TagUpdate_version,
 		func(ctx context.Context) (any, error) {
 			return obj.Version, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TagUpdate", field, false, false, "Int")
-}
+
+var fieldInfo_TagUpdate_at = graphql.FieldInfo[*executionContext]{Object: "TagUpdate", Child: childFields_Time}
 
 func (ec *executionContext) _TagUpdate_at(ctx context.Context, field graphql.CollectedField, obj *model.TagUpdate) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_TagUpdate_at(ctx, field)
-		},
+		&fieldInfo_TagUpdate_at,
 		func(ctx context.Context) (any, error) {
 			return obj.At, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
-			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
-		},
+
+		ec.marshalNTime2timeᚐTime,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_TagUpdate_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("TagUpdate", field, false, false, "Time")
-}
+
+var fieldInfo_UnfollowProjectPayload_following = graphql.FieldInfo[*executionContext]{Object: "UnfollowProjectPayload", ChildObject: "ProjectFollowing"}
 
 func (ec *executionContext) _UnfollowProjectPayload_following(ctx context.Context, field graphql.CollectedField, obj *UnfollowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UnfollowProjectPayload_following(ctx, field)
-		},
+		&fieldInfo_UnfollowProjectPayload_following,
 		func(ctx context.Context) (any, error) {
 			return obj.Following, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectFollowing) graphql.Marshaler {
-			return ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing(ctx, selections, v)
-		},
+
+		ec.marshalOProjectFollowing2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectFollowing,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_UnfollowProjectPayload_following(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "UnfollowProjectPayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ProjectFollowing(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_UnfollowProjectPayload_revision = graphql.FieldInfo[*executionContext]{Object: "UnfollowProjectPayload", Child: childFields_Int64}
 
 func (ec *executionContext) _UnfollowProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *UnfollowProjectPayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_UnfollowProjectPayload_revision(ctx, field)
-		},
+		&fieldInfo_UnfollowProjectPayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_UnfollowProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("UnfollowProjectPayload", field, false, false, "Int64")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -2835,6 +2396,7 @@ func (ec *executionContext) _CancelRehearsalPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2873,6 +2435,7 @@ func (ec *executionContext) _CheckProjectTagsPayload(ctx context.Context, sel as
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2936,6 +2499,7 @@ func (ec *executionContext) _CopiedVolume(ctx context.Context, sel ast.Selection
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2984,6 +2548,7 @@ func (ec *executionContext) _CopyPlan(ctx context.Context, sel ast.SelectionSet,
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3022,6 +2587,7 @@ func (ec *executionContext) _CopyProjectPayload(ctx context.Context, sel ast.Sel
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3060,6 +2626,7 @@ func (ec *executionContext) _FollowProjectPayload(ctx context.Context, sel ast.S
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3113,6 +2680,7 @@ func (ec *executionContext) _FollowedTag(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3206,6 +2774,7 @@ func (ec *executionContext) _ProjectCopy(ctx context.Context, sel ast.SelectionS
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3289,6 +2858,7 @@ func (ec *executionContext) _ProjectFollowing(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3422,6 +2992,7 @@ func (ec *executionContext) _Rehearsal(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3480,6 +3051,7 @@ func (ec *executionContext) _RehearsalCheck(ctx context.Context, sel ast.Selecti
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3523,6 +3095,7 @@ func (ec *executionContext) _RehearsalFinding(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3591,6 +3164,7 @@ func (ec *executionContext) _RehearsalReport(ctx context.Context, sel ast.Select
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3629,6 +3203,7 @@ func (ec *executionContext) _RehearseComposePayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3667,6 +3242,7 @@ func (ec *executionContext) _RehearseProjectPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3725,6 +3301,7 @@ func (ec *executionContext) _TagUpdate(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3763,6 +3340,7 @@ func (ec *executionContext) _UnfollowProjectPayload(ctx context.Context, sel ast
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -3798,14 +3376,11 @@ func (ec *executionContext) marshalNCopiedVolume2ᚕgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNCopiedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopiedVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNCopyProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCopyProjectInput(ctx context.Context, v any) (model.CopyProjectInput, error) {
@@ -3858,14 +3433,11 @@ func (ec *executionContext) marshalNFollowedTag2ᚕgithubᚗcomᚋmusterᚑcloud
 		fc.Result = &v[i]
 		return ec.marshalNFollowedTag2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowedTag(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNFollowingStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFollowingStatus(ctx context.Context, v any) (model.FollowingStatus, error) {
@@ -3889,14 +3461,11 @@ func (ec *executionContext) marshalNProjectCopy2ᚕᚖgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNProjectCopy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectCopy(ctx context.Context, sel ast.SelectionSet, v *model.ProjectCopy) graphql.Marshaler {
@@ -3913,14 +3482,11 @@ func (ec *executionContext) marshalNRehearsal2ᚕᚖgithubᚗcomᚋmusterᚑclou
 		fc.Result = &v[i]
 		return ec.marshalNRehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNRehearsal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsal(ctx context.Context, sel ast.SelectionSet, v *model.Rehearsal) graphql.Marshaler {
@@ -3941,14 +3507,11 @@ func (ec *executionContext) marshalNRehearsalCheck2ᚕgithubᚗcomᚋmusterᚑcl
 		fc.Result = &v[i]
 		return ec.marshalNRehearsalCheck2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheck(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNRehearsalCheckKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalCheckKind(ctx context.Context, v any) (model.RehearsalCheckKind, error) {
@@ -3976,14 +3539,11 @@ func (ec *executionContext) marshalNRehearsalFinding2ᚕgithubᚗcomᚋmusterᚑ
 		fc.Result = &v[i]
 		return ec.marshalNRehearsalFinding2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalFinding(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNRehearsalResult2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRehearsalResult(ctx context.Context, v any) (model.RehearsalResult, error) {
@@ -4051,14 +3611,11 @@ func (ec *executionContext) marshalNTagUpdate2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNTagUpdate2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdate(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalNTagUpdateOutcome2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTagUpdateOutcome(ctx context.Context, v any) (model.TagUpdateOutcome, error) {

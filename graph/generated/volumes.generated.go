@@ -89,1120 +89,846 @@ func (ec *executionContext) field_Volume_usedByJobs_args(ctx context.Context, ra
 
 // region    **************************** field.gotpl *****************************
 
+var fieldInfo_AcceptVolumePayload_volume = graphql.FieldInfo[*executionContext]{Object: "AcceptVolumePayload", ChildObject: "Volume"}
+
 func (ec *executionContext) _AcceptVolumePayload_volume(ctx context.Context, field graphql.CollectedField, obj *AcceptVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AcceptVolumePayload_volume(ctx, field)
-		},
+		&fieldInfo_AcceptVolumePayload_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Volume) graphql.Marshaler {
-			return ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, selections, v)
-		},
+
+		ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_AcceptVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "AcceptVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Volume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_AcceptVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "AcceptVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _AcceptVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *AcceptVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_AcceptVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_AcceptVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_AcceptVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("AcceptVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_CreateVolumePayload_volume = graphql.FieldInfo[*executionContext]{Object: "CreateVolumePayload", ChildObject: "Volume"}
 
 func (ec *executionContext) _CreateVolumePayload_volume(ctx context.Context, field graphql.CollectedField, obj *CreateVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateVolumePayload_volume(ctx, field)
-		},
+		&fieldInfo_CreateVolumePayload_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Volume) graphql.Marshaler {
-			return ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, selections, v)
-		},
+
+		ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_CreateVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "CreateVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Volume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_CreateVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "CreateVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _CreateVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_CreateVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_CreateVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_CreateVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("CreateVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_FileMount_path = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_String}
 
 func (ec *executionContext) _FileMount_path(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_path(ctx, field)
-		},
+		&fieldInfo_FileMount_path,
 		func(ctx context.Context) (any, error) {
 			return obj.Path, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
-}
+
+var fieldInfo_FileMount_id = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_String}
 
 func (ec *executionContext) _FileMount_id(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_id(ctx, field)
-		},
+		&fieldInfo_FileMount_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
-}
+
+var fieldInfo_FileMount_writable = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_Boolean}
 
 func (ec *executionContext) _FileMount_writable(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_writable(ctx, field)
-		},
+		&fieldInfo_FileMount_writable,
 		func(ctx context.Context) (any, error) {
 			return obj.Writable, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_writable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Boolean")
-}
+
+var fieldInfo_FileMount_uid = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_Int}
 
 func (ec *executionContext) _FileMount_uid(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_uid(ctx, field)
-		},
+		&fieldInfo_FileMount_uid,
 		func(ctx context.Context) (any, error) {
 			return obj.UID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
-}
+
+var fieldInfo_FileMount_gid = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_Int}
 
 func (ec *executionContext) _FileMount_gid(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_gid(ctx, field)
-		},
+		&fieldInfo_FileMount_gid,
 		func(ctx context.Context) (any, error) {
 			return obj.GID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
-			return ec.marshalOInt2ᚖint(ctx, selections, v)
-		},
+
+		ec.marshalOInt2ᚖint,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
-}
+
+var fieldInfo_FileMount_mode = graphql.FieldInfo[*executionContext]{Object: "FileMount", Child: childFields_String}
 
 func (ec *executionContext) _FileMount_mode(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FileMount_mode(ctx, field)
-		},
+		&fieldInfo_FileMount_mode,
 		func(ctx context.Context) (any, error) {
 			return obj.Mode, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FileMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
-}
+
+var fieldInfo_FillState_manifest = graphql.FieldInfo[*executionContext]{Object: "FillState", Child: childFields_Bytes}
 
 func (ec *executionContext) _FillState_manifest(ctx context.Context, field graphql.CollectedField, obj *model.FillState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillState_manifest(ctx, field)
-		},
+		&fieldInfo_FillState_manifest,
 		func(ctx context.Context) (any, error) {
 			return obj.Manifest, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
-			return ec.marshalOBytes2ᚕbyte(ctx, selections, v)
-		},
+
+		ec.marshalOBytes2ᚕbyte,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FillState_manifest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillState", field, false, false, "Bytes")
-}
+
+var fieldInfo_FillState_answer = graphql.FieldInfo[*executionContext]{Object: "FillState", Child: childFields_Bytes}
 
 func (ec *executionContext) _FillState_answer(ctx context.Context, field graphql.CollectedField, obj *model.FillState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillState_answer(ctx, field)
-		},
+		&fieldInfo_FillState_answer,
 		func(ctx context.Context) (any, error) {
 			return obj.Answer, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
-			return ec.marshalOBytes2ᚕbyte(ctx, selections, v)
-		},
+
+		ec.marshalOBytes2ᚕbyte,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_FillState_answer(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillState", field, false, false, "Bytes")
-}
+
+var fieldInfo_FillState_obstacle = graphql.FieldInfo[*executionContext]{Object: "FillState", Child: childFields_String}
 
 func (ec *executionContext) _FillState_obstacle(ctx context.Context, field graphql.CollectedField, obj *model.FillState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillState_obstacle(ctx, field)
-		},
+		&fieldInfo_FillState_obstacle,
 		func(ctx context.Context) (any, error) {
 			return obj.Obstacle, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillState_obstacle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillState", field, false, false, "String")
-}
+
+var fieldInfo_FillState_outdated = graphql.FieldInfo[*executionContext]{Object: "FillState", Child: childFields_Boolean}
 
 func (ec *executionContext) _FillState_outdated(ctx context.Context, field graphql.CollectedField, obj *model.FillState) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_FillState_outdated(ctx, field)
-		},
+		&fieldInfo_FillState_outdated,
 		func(ctx context.Context) (any, error) {
 			return obj.Outdated, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_FillState_outdated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("FillState", field, false, false, "Boolean")
-}
+
+var fieldInfo_ImportVolumePayload_job = graphql.FieldInfo[*executionContext]{Object: "ImportVolumePayload", ChildObject: "VolumeJob"}
 
 func (ec *executionContext) _ImportVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *ImportVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImportVolumePayload_job(ctx, field)
-		},
+		&fieldInfo_ImportVolumePayload_job,
 		func(ctx context.Context) (any, error) {
 			return obj.Job, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeJob) graphql.Marshaler {
-			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJob,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_ImportVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "ImportVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeJob(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_ImportVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "ImportVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _ImportVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *ImportVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_ImportVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_ImportVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_ImportVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ImportVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_RemoveVolumePayload_volume = graphql.FieldInfo[*executionContext]{Object: "RemoveVolumePayload", ChildObject: "Volume"}
 
 func (ec *executionContext) _RemoveVolumePayload_volume(ctx context.Context, field graphql.CollectedField, obj *RemoveVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveVolumePayload_volume(ctx, field)
-		},
+		&fieldInfo_RemoveVolumePayload_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Volume) graphql.Marshaler {
-			return ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, selections, v)
-		},
+
+		ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "RemoveVolumePayload",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Volume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_RemoveVolumePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RemoveVolumePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RemoveVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveVolumePayload) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_RemoveVolumePayload_revision(ctx, field)
-		},
+		&fieldInfo_RemoveVolumePayload_revision,
 		func(ctx context.Context) (any, error) {
 			return obj.Revision, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
-			return ec.marshalNInt642int64(ctx, selections, v)
-		},
+
+		ec.marshalNInt642int64,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_RemoveVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RemoveVolumePayload", field, false, false, "Int64")
-}
+
+var fieldInfo_Volume_name = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_String}
 
 func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_name(ctx, field)
-		},
+		&fieldInfo_Volume_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
-}
+
+var fieldInfo_Volume_node = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "Node", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_node(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_node(ctx, field)
-		},
+		&fieldInfo_Volume_node,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().Node(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Node) graphql.Marshaler {
-			return ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx, selections, v)
-		},
+
+		ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Node(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Volume_removing = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_Boolean}
 
 func (ec *executionContext) _Volume_removing(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_removing(ctx, field)
-		},
+		&fieldInfo_Volume_removing,
 		func(ctx context.Context) (any, error) {
 			return obj.Removing, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_removing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, false, false, "Boolean")
-}
+
+var fieldInfo_Volume_instances = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "Instance", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_instances(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_instances(ctx, field)
-		},
+		&fieldInfo_Volume_instances,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().Instances(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Instance) graphql.Marshaler {
-			return ec.marshalNInstance2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNInstance2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Instance(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Volume_id = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_String}
 
 func (ec *executionContext) _Volume_id(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_id(ctx, field)
-		},
+		&fieldInfo_Volume_id,
 		func(ctx context.Context) (any, error) {
 			return obj.ID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
-}
+
+var fieldInfo_Volume_status = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_VolumeStatus}
 
 func (ec *executionContext) _Volume_status(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_status(ctx, field)
-		},
+		&fieldInfo_Volume_status,
 		func(ctx context.Context) (any, error) {
 			return obj.Status, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v model.VolumeStatus) graphql.Marshaler {
-			return ec.marshalNVolumeStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeStatus(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeStatus,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, false, false, "VolumeStatus")
-}
+
+var fieldInfo_Volume_owner = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_String, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_owner(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_owner(ctx, field)
-		},
+		&fieldInfo_Volume_owner,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().Owner(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
-}
+
+var fieldInfo_Volume_size = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_Int64, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_size(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_size(ctx, field)
-		},
+		&fieldInfo_Volume_size,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().Size(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *int64) graphql.Marshaler {
-			return ec.marshalOInt642ᚖint64(ctx, selections, v)
-		},
+
+		ec.marshalOInt642ᚖint64,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, true, true, "Int64")
-}
+
+var fieldInfo_Volume_lastBackup = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "VolumeBackup", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_lastBackup(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_lastBackup(ctx, field)
-		},
+		&fieldInfo_Volume_lastBackup,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().LastBackup(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.VolumeBackup) graphql.Marshaler {
-			return ec.marshalOVolumeBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackup(ctx, selections, v)
-		},
+
+		ec.marshalOVolumeBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeBackup,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeBackup(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_Volume_key = graphql.FieldInfo[*executionContext]{Object: "Volume", Child: childFields_ID, IsMethod: true}
 
 func (ec *executionContext) _Volume_key(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_key(ctx, field)
-		},
+		&fieldInfo_Volume_key,
 		func(ctx context.Context) (any, error) {
 			return obj.Key(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNID2string(ctx, selections, v)
-		},
+
+		ec.marshalNID2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("Volume", field, true, false, "ID")
-}
+
+var fieldInfo_Volume_usedByApps = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "AppConnection", Args: (*executionContext).field_Volume_usedByApps_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_usedByApps(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_usedByApps(ctx, field)
-		},
+		&fieldInfo_Volume_usedByApps,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Volume().UsedByApps(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string), fc.Args["orderBy"].(*model.Order))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
-			return ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
-		},
+
+		ec.marshalNAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_usedByApps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Volume_usedByApps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Volume_usedByJobs = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "JobConnection", Args: (*executionContext).field_Volume_usedByJobs_args, IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_usedByJobs(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_usedByJobs(ctx, field)
-		},
+		&fieldInfo_Volume_usedByJobs,
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
+			fc := graphql.MustGetFieldContext(ctx)
 			return ec.Resolvers.Volume().UsedByJobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
-			return ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
-		},
+
+		ec.marshalNJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_usedByJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JobConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Volume_usedByJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
+
+var fieldInfo_Volume_inProject = graphql.FieldInfo[*executionContext]{Object: "Volume", ChildObject: "Project", IsMethod: true, IsResolver: true}
 
 func (ec *executionContext) _Volume_inProject(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Volume_inProject(ctx, field)
-		},
+		&fieldInfo_Volume_inProject,
 		func(ctx context.Context) (any, error) {
 			return ec.Resolvers.Volume().InProject(ctx, obj)
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
-			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
-		},
+
+		ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject,
 		true,
 		false,
 	)
 }
-func (ec *executionContext) fieldContext_Volume_inProject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Volume",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Project(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeConnection_edges = graphql.FieldInfo[*executionContext]{Object: "VolumeConnection", ChildObject: "VolumeEdge"}
 
 func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.VolumeConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeConnection_edges(ctx, field)
-		},
+		&fieldInfo_VolumeConnection_edges,
 		func(ctx context.Context) (any, error) {
 			return obj.Edges, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeEdge) graphql.Marshaler {
-			return ec.marshalNVolumeEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeEdgeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolumeEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeEdgeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VolumeEdge(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeConnection_nodes = graphql.FieldInfo[*executionContext]{Object: "VolumeConnection", ChildObject: "Volume", IsMethod: true}
 
 func (ec *executionContext) _VolumeConnection_nodes(ctx context.Context, field graphql.CollectedField, obj *model.VolumeConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeConnection_nodes(ctx, field)
-		},
+		&fieldInfo_VolumeConnection_nodes,
 		func(ctx context.Context) (any, error) {
 			return obj.Nodes(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Volume) graphql.Marshaler {
-			return ec.marshalNVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeConnection_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeConnection",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Volume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeConnection_pageInfo = graphql.FieldInfo[*executionContext]{Object: "VolumeConnection", ChildObject: "PageInfo"}
 
 func (ec *executionContext) _VolumeConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.VolumeConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeConnection_pageInfo(ctx, field)
-		},
+		&fieldInfo_VolumeConnection_pageInfo,
 		func(ctx context.Context) (any, error) {
 			return obj.PageInfo, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
-			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
-		},
+
+		ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeConnection",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PageInfo(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeConnection_totalCount = graphql.FieldInfo[*executionContext]{Object: "VolumeConnection", Child: childFields_Int, IsMethod: true}
 
 func (ec *executionContext) _VolumeConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.VolumeConnection) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeConnection_totalCount(ctx, field)
-		},
+		&fieldInfo_VolumeConnection_totalCount,
 		func(ctx context.Context) (any, error) {
 			return obj.TotalCount(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeConnection", field, true, false, "Int")
-}
+
+var fieldInfo_VolumeEdge_cursor = graphql.FieldInfo[*executionContext]{Object: "VolumeEdge", Child: childFields_String}
 
 func (ec *executionContext) _VolumeEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.VolumeEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeEdge_cursor(ctx, field)
-		},
+		&fieldInfo_VolumeEdge_cursor,
 		func(ctx context.Context) (any, error) {
 			return obj.Cursor, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeEdge", field, false, false, "String")
-}
+
+var fieldInfo_VolumeEdge_node = graphql.FieldInfo[*executionContext]{Object: "VolumeEdge", ChildObject: "Volume"}
 
 func (ec *executionContext) _VolumeEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.VolumeEdge) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeEdge_node(ctx, field)
-		},
+		&fieldInfo_VolumeEdge_node,
 		func(ctx context.Context) (any, error) {
 			return obj.Node, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Volume) graphql.Marshaler {
-			return ec.marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, selections, v)
-		},
+
+		ec.marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "VolumeEdge",
-		Field:      field,
-		IsMethod:   false,
-		IsResolver: false,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Volume(ctx, field)
-		},
-	}
-	return fc, nil
-}
+
+var fieldInfo_VolumeFill_volume = graphql.FieldInfo[*executionContext]{Object: "VolumeFill", Child: childFields_String}
 
 func (ec *executionContext) _VolumeFill_volume(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeFill_volume(ctx, field)
-		},
+		&fieldInfo_VolumeFill_volume,
 		func(ctx context.Context) (any, error) {
 			return obj.Volume, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeFill_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "String")
-}
+
+var fieldInfo_VolumeFill_ids = graphql.FieldInfo[*executionContext]{Object: "VolumeFill", Child: childFields_String}
 
 func (ec *executionContext) _VolumeFill_ids(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeFill_ids(ctx, field)
-		},
+		&fieldInfo_VolumeFill_ids,
 		func(ctx context.Context) (any, error) {
 			return obj.IDs, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
-			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
-		},
+
+		ec.marshalNString2ᚕstringᚄ,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeFill_ids(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "String")
-}
+
+var fieldInfo_VolumeFill_transient = graphql.FieldInfo[*executionContext]{Object: "VolumeFill", Child: childFields_Int}
 
 func (ec *executionContext) _VolumeFill_transient(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeFill_transient(ctx, field)
-		},
+		&fieldInfo_VolumeFill_transient,
 		func(ctx context.Context) (any, error) {
 			return obj.Transient, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
-			return ec.marshalNInt2int(ctx, selections, v)
-		},
+
+		ec.marshalNInt2int,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeFill_transient(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "Int")
-}
+
+var fieldInfo_VolumeFill_dataId = graphql.FieldInfo[*executionContext]{Object: "VolumeFill", Child: childFields_String}
 
 func (ec *executionContext) _VolumeFill_dataId(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeFill_dataId(ctx, field)
-		},
+		&fieldInfo_VolumeFill_dataId,
 		func(ctx context.Context) (any, error) {
 			return obj.DataID, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
-			return ec.marshalNString2string(ctx, selections, v)
-		},
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
 }
-func (ec *executionContext) fieldContext_VolumeFill_dataId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "String")
-}
+
+var fieldInfo_VolumeFill_afterFailure = graphql.FieldInfo[*executionContext]{Object: "VolumeFill", Child: childFields_Boolean}
 
 func (ec *executionContext) _VolumeFill_afterFailure(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
+	return graphql.ResolveFieldWithInfo(
 		ctx,
 		ec.OperationContext,
+		ec,
 		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_VolumeFill_afterFailure(ctx, field)
-		},
+		&fieldInfo_VolumeFill_afterFailure,
 		func(ctx context.Context) (any, error) {
 			return obj.AfterFailure, nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
-			return ec.marshalNBoolean2bool(ctx, selections, v)
-		},
+
+		ec.marshalNBoolean2bool,
 		true,
 		true,
 	)
-}
-func (ec *executionContext) fieldContext_VolumeFill_afterFailure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "Boolean")
 }
 
 // endregion **************************** field.gotpl *****************************
@@ -1689,6 +1415,7 @@ func (ec *executionContext) _AcceptVolumePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1727,6 +1454,7 @@ func (ec *executionContext) _CreateVolumePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1785,6 +1513,7 @@ func (ec *executionContext) _FileMount(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1833,6 +1562,7 @@ func (ec *executionContext) _FillState(ctx context.Context, sel ast.SelectionSet
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1871,6 +1601,7 @@ func (ec *executionContext) _ImportVolumePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -1909,6 +1640,7 @@ func (ec *executionContext) _RemoveVolumePayload(ctx context.Context, sel ast.Se
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2002,6 +1734,7 @@ func (ec *executionContext) _Volume(ctx context.Context, sel ast.SelectionSet, o
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2050,6 +1783,7 @@ func (ec *executionContext) _VolumeConnection(ctx context.Context, sel ast.Selec
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2088,6 +1822,7 @@ func (ec *executionContext) _VolumeEdge(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2141,6 +1876,7 @@ func (ec *executionContext) _VolumeFill(ctx context.Context, sel ast.SelectionSe
 	}
 	out.Dispatch(ctx)
 	if out.Invalids > 0 {
+		ec.FilterDeferredUnder(ctx)
 		return graphql.Null
 	}
 
@@ -2220,14 +1956,11 @@ func (ec *executionContext) marshalNVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx context.Context, sel ast.SelectionSet, v *model.Volume) graphql.Marshaler {
@@ -2252,14 +1985,11 @@ func (ec *executionContext) marshalNVolumeEdge2ᚕᚖgithubᚗcomᚋmusterᚑclo
 		fc.Result = &v[i]
 		return ec.marshalNVolumeEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeEdge(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) marshalNVolumeEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeEdge(ctx context.Context, sel ast.SelectionSet, v *model.VolumeEdge) graphql.Marshaler {
@@ -2317,14 +2047,11 @@ func (ec *executionContext) marshalOFileMount2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNFileMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMount(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalOFileMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMountᚄ(ctx context.Context, v any) ([]model.FileMount, error) {
@@ -2388,14 +2115,11 @@ func (ec *executionContext) marshalOVolumeFill2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc.Result = &v[i]
 		return ec.marshalNVolumeFill2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFill(ctx, sel, v[i])
 	})
-
-	for _, e := range ret {
-		if e == graphql.Null {
-			return graphql.Null
-		}
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
 	}
-
-	return ret
+	return res
 }
 
 func (ec *executionContext) unmarshalOVolumeFillInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx context.Context, v any) ([]model.VolumeFill, error) {

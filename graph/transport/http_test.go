@@ -368,6 +368,12 @@ func TestErrors_AreOfTheClosedList(t *testing.T) {
 			query: `mutation { launchInstance(input: {type: NANO, queueTimeout: "soon"}) { revision } }`,
 			want:  `"extensions":{"code":"INVALID","field":"queueTimeout"}`,
 		},
+		{
+			name:      "a wrong scalar in a variable, which fails only its field",
+			query:     `query($since: Cursor!) { changes(since: $since) { oldest } }`,
+			variables: map[string]any{"since": "x"},
+			want:      `"field":"cursor"}}],"data":{"changes":null}`,
+		},
 		{name: "an unknown value", query: `{ nodes(filter: {role: NOPE}) { totalCount } }`, want: `"code":"INVALID"`},
 		{name: "time", query: `{ node(id: "slow") { id } }`, want: `"code":"UNAVAILABLE"`},
 	} {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log"
 	"os"
-	"path/filepath"
 
 	"github.com/99designs/gqlgen/api"
 	"github.com/99designs/gqlgen/codegen/config"
@@ -25,23 +24,5 @@ func generate() error {
 		return err
 	}
 	log.SetOutput(io.Discard) // gqlgen logs each field that gets a resolver
-	if err := removeExecutor(cfg.Exec.Dir()); err != nil {
-		return err
-	}
 	return api.Generate(cfg, api.AddPlugin(musterPlugin{}))
-}
-
-// removeExecutor removes the files of the previous run. gqlgen writes one file for each file of the schema, and would
-// leave that file behind after the schema's file is renamed.
-func removeExecutor(dir string) error {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.generated.go"))
-	if err != nil {
-		return err
-	}
-	for _, path := range paths {
-		if err := os.Remove(path); err != nil {
-			return err
-		}
-	}
-	return nil
 }

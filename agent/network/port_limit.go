@@ -9,8 +9,6 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
-
-	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
 // portLimit lists the published ports that other hosts reach at one address only.
@@ -21,7 +19,7 @@ type portLimit struct {
 
 func (l portLimit) String() string { return fmt.Sprint(l.at, " ", l.gates) }
 
-// limits returns the limits of the desired ports in a fixed order. Each fits into one message to the kernel.
+// limits returns the limits of the desired ports in a fixed order.
 func (n *Network) limits() (all []portLimit) {
 	gates := map[netip.Addr][]gate{}
 	for _, p := range n.want.ports {
@@ -31,9 +29,7 @@ func (n *Network) limits() (all []portLimit) {
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(gates), netip.Addr.Compare) {
 		slices.SortFunc(gates[at], func(a, b gate) int { return strings.Compare(a.String(), b.String()) })
-		for part := range slices.Chunk(gates[at], ruleset.ElementsPerMessage) {
-			all = append(all, portLimit{at, part})
-		}
+		all = append(all, portLimit{at, gates[at]})
 	}
 	return all
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
@@ -89,18 +88,7 @@ type transaction struct {
 	*nftables.Conn
 	tables  map[string]bool // the existing ones, by name
 	changed bool
-	sets    uint32                          // how many it has added
 	missed  []netlink.CustomConntrackFilter // flows to remove, because a rule for them is new
-}
-
-// AddSet numbers a set within the transaction, because the library would increment a global without a lock.
-func (t *transaction) AddSet(set *nftables.Set, members []nftables.SetElement) error {
-	t.sets++
-	set.ID = t.sets
-	if set.Anonymous {
-		set.Name = "__set%d" // the kernel inserts a free number
-	}
-	return t.Conn.AddSet(set, members)
 }
 
 // transact calls parts, which queue changes, and applies all of the changes in one transaction.
@@ -224,22 +212,17 @@ func without(all, others []Publication) (rest []Publication) {
 
 // addElements queues any number of new elements.
 func (t *transaction) addElements(set *nftables.Set, all []nftables.SetElement) error {
-	return t.queueInParts(t.SetAddElements, set, all)
+	return t.queueElements(t.SetAddElements, set, all)
 }
 
 // deleteElements queues the removal of any number of elements.
 func (t *transaction) deleteElements(set *nftables.Set, all []nftables.SetElement) error {
-	return t.queueInParts(t.SetDeleteElements, set, keys(all))
+	return t.queueElements(t.SetDeleteElements, set, keys(all))
 }
 
-func (t *transaction) queueInParts(
+func (t *transaction) queueElements(
 	queue func(*nftables.Set, []nftables.SetElement) error, set *nftables.Set, all []nftables.SetElement,
 ) error {
-	for part := range slices.Chunk(all, ruleset.ElementsPerMessage) {
-		t.changed = true
-		if err := queue(set, part); err != nil {
-			return err
-		}
-	}
-	return nil
+	t.changed = t.changed || len(all) > 0
+	return queue(set, all)
 }

@@ -10,10 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ElementsPerMessage keeps a list of elements with the longest comments below 64 KiB, the size of a netlink attribute.
-// The library silently truncates a longer one.
-const ElementsPerMessage = 400
-
 // batch queues one transaction for one copy of the tables.
 type batch struct {
 	conn  *nftables.Conn
@@ -96,9 +92,7 @@ func (b *batch) queueElements(
 	queue func(*nftables.Set, []nftables.SetElement) error, set *nftables.Set, all []nftables.SetElement,
 ) {
 	b.size += len(all)
-	for part := range slices.Chunk(all, ElementsPerMessage) {
-		b.err = errors.Join(b.err, queue(set, part))
-	}
+	b.err = errors.Join(b.err, queue(set, all))
 }
 
 // commit sends the transaction. Of the kernel's errors it returns the first, which causes the others.

@@ -113,7 +113,6 @@ func (s *Set) changedElements() (deleted, added []nftables.SetElement) {
 func (s *Set) in(table *nftables.Table) *nftables.Set {
 	set := s.definition
 	set.Table = table
-	set.ID = 1 // the kernel finds it by name; for 0, the library would increment a global without a lock
 	return &set
 }
 

@@ -5,7 +5,8 @@ data=/var/tmp/supervisors
 mkdir -p $data
 mount --bind $data $data
 for dir in $data /run; do mount -o remount,bind,noexec $dir; done
-"$MUSTER" dev --data-dir $data/dev --default-registry none --acme-directory none >$data/log 2>&1 &
+# Later tests fail if an instance is left.
+"$MUSTER" dev --ephemeral --data-dir $data/dev --default-registry none --acme-directory none >$data/log 2>&1 &
 trap 'kill -INT $!; wait; mount -o remount,bind,exec /run; tail $data/log' EXIT
 prints() { # pattern, arguments
 	for _ in $(seq 100); do
@@ -15,7 +16,8 @@ prints() { # pattern, arguments
 	return 1
 }
 prints ' HEALTHY' node list
-"$MUSTER" deploy web --image minimal --wait -- sh -c 'trap "echo bye; exit 7" USR1; sleep 9999 & wait'
+# After a restart, why would no longer show the exit code.
+"$MUSTER" deploy web --image minimal --restart never --wait -- sh -c 'trap "echo bye; exit 7" USR1; sleep 9999 & wait'
 shims=$(pgrep -f "^muster-shim .* $data/")
 [ "$(wc -w <<<"$shims")" = 2 ]
 for pid in $shims; do
@@ -24,4 +26,3 @@ done
 kill -USR1 "$(sed 's/.*"main":{"pid":\([0-9]*\).*/\1/' $data/dev/agent/processes/machines/*/state.json)"
 prints bye logs web
 prints 'status 7' why web
-"$MUSTER" app remove web --wait # later tests fail if an interface is left

@@ -110,7 +110,7 @@ func diskUse(t *testing.T, h *host, machine string) (bytes int64) {
 func TestLogs_AFileThatIsTooLongIsBegunAnew(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	spec := h.spec("a", "trap 'echo second; exit 0' TERM; echo first; while :; do sleep 60 & wait $!; done")
+	spec := h.spec("a", "sleep 86400 & trap 'echo second; exit 0' TERM; echo first; wait")
 	run(t, d, spec)
 	await(t, d, spec.Machine, func(driver.Status) bool { return strings.Contains(h.console(spec.Machine), "first") })
 	log := filepath.Join(h.state, "machines", spec.Machine, "console.log")

@@ -80,7 +80,7 @@ func TestSurvive_AgentKilled(t *testing.T) {
 	// On cgroup v2, the first direct launch needs a cgroup without other processes. The child would share ours.
 	run(t, h.open(), h.spec("first", "exec sleep 60"))
 	remove(t, h.open())
-	spec := h.spec("a", "trap 'echo was stopped; exit 4' TERM; echo trapped; while :; do sleep 60 & wait $!; done")
+	spec := h.spec("a", "sleep 86400 & trap 'echo was stopped; exit 4' TERM; echo trapped; wait")
 	text, err := json.Marshal(spec)
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestSurvive_AgentKilled(t *testing.T) {
 func TestSurvive_SupervisorKilled(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	spec := h.spec("a", "trap 'echo was stopped; exit 4' TERM; echo trapped; while :; do sleep 60 & wait $!; done")
+	spec := h.spec("a", "sleep 86400 & trap 'echo was stopped; exit 4' TERM; echo trapped; wait")
 	launched := run(t, d, spec)
 	for range 2 { // the second one is no child of systemd-nspawn's parent any more
 		old := pid(t, h, spec.Machine, "supervisor")

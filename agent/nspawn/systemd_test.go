@@ -195,7 +195,7 @@ func awaitOutput(t *testing.T, h *testhost.Host, want string, args ...string) {
 // stoppedBySystemd stops a machine's unit, as the host's shutdown does.
 func stoppedBySystemd(t *testing.T, h *testhost.Host) {
 	const name = "halted"
-	launchInside(t, h, name, "trap 'exit 6' TERM; while :; do sleep 60 & wait $!; done")
+	launchInside(t, h, name, "sleep 86400 & trap 'exit 6' TERM; wait")
 	h.Run(t, "systemctl", "stop", "musters-"+name+".service")
 	if e := awaitEnding(t, h, name); e.Reason != "exited with status 6" {
 		t.Errorf("ended with %q", e.Reason)
@@ -205,7 +205,7 @@ func stoppedBySystemd(t *testing.T, h *testhost.Host) {
 // shutDown has the host end a machine: the agent is to start that again when the host is back.
 func shutDown(t *testing.T, h *testhost.Host) {
 	const name = "off"
-	launchInside(t, h, name, "trap 'exit 6' TERM; while :; do sleep 60 & wait $!; done")
+	launchInside(t, h, name, "sleep 86400 & trap 'exit 6' TERM; wait")
 	_, _ = h.Try(t.Context(), "systemctl", "poweroff") // it does not return, or does not say how
 	if e := awaitEnding(t, h, name); e.Reason != "the host was restarted" {
 		t.Errorf("ended with %q", e.Reason)

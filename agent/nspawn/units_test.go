@@ -12,7 +12,7 @@ import (
 func TestSystemd_RefusesRestart(t *testing.T) {
 	const name, unit = "kept", "musters-kept.service"
 	h := bootHost(t, testhost.Options{})
-	m := launchInside(t, h, name, "trap 'exit 6' TERM; while :; do sleep 60 & wait $!; done")
+	m := launchInside(t, h, name, "sleep 86400 & trap 'exit 6' TERM; wait")
 	for _, verb := range []string{"restart", "try-restart", "reload-or-restart"} {
 		_, err := h.Try(t.Context(), "systemctl", verb, unit)
 		if err == nil || !strings.Contains(err.Error(), "Operation refused") {

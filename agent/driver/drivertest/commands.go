@@ -23,9 +23,10 @@ func ShellCommands() Commands {
 	sh := func(format string, args ...any) []string {
 		return []string{"/bin/sh", "-c", fmt.Sprintf(format, args...)}
 	}
-	const wait = "while :; do sleep 60 & wait $!; done"
+	// sleep starts before the trap is set. A child that has inherited the trap loses a signal that arrives before its
+	// exec, and the stop would then wait for that child until the grace period ends.
 	return Commands{
-		Idle:     sh("trap 'exit 0' TERM; echo ready; " + wait),
+		Idle:     sh("sleep 86400 & trap 'exit 0' TERM; echo ready; wait"),
 		Stubborn: sh("trap '' TERM; echo ready; while :; do sleep 60; done"),
 		Describe: sh("echo HOSTNAME=$(hostname); env"),
 		Missing:  []string{"/bin/nosuch", "argument"},
@@ -33,7 +34,7 @@ func ShellCommands() Commands {
 			return sh("echo %s; exit %d", output, status)
 		},
 		OnTerm: func(status int, output string) []string {
-			return sh("trap 'echo %s; exit %d' TERM; echo ready; %s", output, status, wait)
+			return sh("sleep 86400 & trap 'echo %s; exit %d' TERM; echo ready; wait", output, status)
 		},
 		Write:  func(path, text string) []string { return sh("echo %s >%s", text, path) },
 		Append: func(path, text string) []string { return sh("echo %s >>%s; cat %[2]s", text, path) },

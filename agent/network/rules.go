@@ -212,17 +212,12 @@ func without(all, others []Publication) (rest []Publication) {
 
 // addElements queues any number of new elements.
 func (t *transaction) addElements(set *nftables.Set, all []nftables.SetElement) error {
-	return t.queueElements(t.SetAddElements, set, all)
+	t.changed = t.changed || len(all) > 0
+	return t.SetAddElements(set, all)
 }
 
 // deleteElements queues the removal of any number of elements.
 func (t *transaction) deleteElements(set *nftables.Set, all []nftables.SetElement) error {
-	return t.queueElements(t.SetDeleteElements, set, keys(all))
-}
-
-func (t *transaction) queueElements(
-	queue func(*nftables.Set, []nftables.SetElement) error, set *nftables.Set, all []nftables.SetElement,
-) error {
 	t.changed = t.changed || len(all) > 0
-	return queue(set, all)
+	return t.SetDeleteElements(set, keys(all))
 }

@@ -3,6 +3,7 @@ package registration_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -160,7 +161,14 @@ func restoreStreamWithThreeReplicas(t *testing.T, js jetstream.JetStream) {
 	t.Helper()
 	request := func(subject string, body []byte) (answer map[string]any) {
 		t.Helper()
-		msg, err := js.Conn().Request(subject, body, time.Minute)
+		// The reply that names the subject for the chunks can overtake the news of its subscription, because the servers
+		// send them over different routes. Until that news arrives, a request reaches nobody.
+		var msg *nats.Msg
+		var err error
+		waitForCluster(t, "a server listens on "+subject, func() bool {
+			msg, err = js.Conn().Request(subject, body, time.Minute)
+			return !errors.Is(err, nats.ErrNoResponders)
+		})
 		noError(t, err)
 		if len(msg.Data) > 0 {
 			noError(t, json.Unmarshal(msg.Data, &answer))

@@ -13,5 +13,5 @@ fi
 internal/build/conda.sh consul
 ln -sf "$(command -v consul || echo "${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/consul/bin/consul")" "$bin/consul"
 go -C internal/test/bench/peers build -o "$bin/peers" .
-ulimit -n 16384
+ulimit -n 16384 # muster gives half of them to subscribers, which is enough for the default of -watchers
 exec "$bin/peers" -bin "$bin" "$@"

@@ -34,7 +34,7 @@ func parseFlags() (s settings) {
 	jobs := flag.String("jobs", "", "regular expression that selects jobs")
 	systems := flag.String("systems", "", "regular expression that selects servers")
 	conns := flag.String("connections", "1,16,64", "numbers of connections")
-	audiences := flag.String("watchers", "1000,10000", "numbers of watchers")
+	audiences := flag.String("watchers", "1000,8000", "numbers of watchers; muster admits half of ulimit -n")
 	flag.DurationVar(&s.rest, "rest", time.Minute, "how long 1,000 idle watchers are measured; 0 skips that")
 	flag.Parse()
 	s.jobs, s.systems = regexp.MustCompile(*jobs), regexp.MustCompile(*systems)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -102,7 +103,12 @@ func (m *muster) connect() (connection, error) {
 		return c, nil
 	}
 	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
-	if c.socket, _, err = dialer.Dial("ws://"+c.url, nil); err != nil {
+	var response *http.Response
+	c.socket, response, err = dialer.Dial("ws://"+c.url, nil)
+	if errors.Is(err, websocket.ErrBadHandshake) {
+		return nil, fmt.Errorf("muster answers %s: %s", response.Status, must(io.ReadAll(response.Body)))
+	}
+	if err != nil {
 		return nil, err
 	}
 	hello := map[string]any{"type": "connection_init", "payload": map[string]string{"authorization": authorization}}

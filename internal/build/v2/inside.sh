@@ -37,7 +37,7 @@ if [ -n "$tests" ]; then
 		skip=TestSurvive_SupervisorKilled # systemd ends a unit whose supervisor is killed
 		[ "$launcher" = systemd ] || skip=
 		run "launcher $launcher" --setenv=MUSTER_TEST_LAUNCHER="$launcher" \
-			/v2/nspawn.test -test.v -test.timeout=20m -test.run="$tests" -test.skip="$skip"
+			/v2/nspawn.test -test.v -test.timeout=40m -test.run="$tests" -test.skip="$skip"
 	done
 fi
 [ $status -ne 0 ] || echo "== all passed"

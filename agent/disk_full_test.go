@@ -45,7 +45,7 @@ func (endless) DiskUsage(ctx context.Context, _ string) (int64, error) {
 
 // If a measurement of the full disk doesn't finish, the node's condition gives the size as "at least".
 func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	play(t, func(t *testing.T, w *world) {
 		smalldisk.Mount(t, w.dir, 100)
 		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {
@@ -66,7 +66,7 @@ func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
 // When the disk is full, the node's condition names the largest app, and after a reboot the other app starts first and
 // has space to write.
 func TestDiskReserve_TheLargestAppIsNamedAndBootsLast(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	play(t, func(t *testing.T, w *world) {
 		smalldisk.Mount(t, w.dir, 500)
 		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {

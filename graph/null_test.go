@@ -24,7 +24,7 @@ import (
 // Generated clients send null for what a program leaves unset. At each optional argument and input field of the schema,
 // the resolver must then get the same arguments as if the value were absent, including its default.
 func TestNull_MeansTheSameAsAbsent(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
 	optionals := optionalValuesOf(apischema.Load())
 	if len(optionals) < 500 {

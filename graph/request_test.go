@@ -151,7 +151,7 @@ func TestMutations_AreSafeToRepeatOrTakeARequestID(t *testing.T) {
 
 // A mutation that is sent again with the same requestId returns the first answer, and changes nothing.
 func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	// The cases are the mutations that take a requestId, each with a valid input.
 	for _, test := range requestCases() {
 		t.Run(test.mutation, func(t *testing.T) {

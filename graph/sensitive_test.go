@@ -20,7 +20,7 @@ import (
 // A VIEWER gets no argument of a command, a check or a hook. The test plants a password in each, and searches the answers
 // of all queries and subscriptions. An OPERATOR must find the passwords by the same search, or the search proves nothing.
 func TestSensitive_AViewerFindsNoPassword(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		options := apiOptions{Transport: transport.Options{Limits: transport.Limits{Tokens: 1e5, Fields: 1e5, Depth: 40, Complexity: 1 << 62}}}

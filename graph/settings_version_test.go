@@ -250,7 +250,7 @@ func TestUpdateService_ADefaultTimeoutFollowsAShorterInterval(t *testing.T) {
 }
 
 func TestDeployApp_LeavesAnAppStoppedForDomainsAndBackups(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for change, wantStatus := range map[string]string{
 		`removeHosts: ["shop.internal"]`:              "STOPPED",
 		`hosts: [{host: "b.internal"}]`:               "STOPPED",

@@ -21,7 +21,7 @@ import (
 // with shortcuts and one without get the same random requests, valid and invalid ones. They must answer with the same
 // bytes, have the same state after each request, and end with the same audit log.
 func TestShortcuts_AreTheSameAsGqlgen(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const requests = 1500
 	seeds := load.Size[uint64](2, 4) // more under the full load
 	for seed := range seeds {

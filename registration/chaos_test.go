@@ -21,7 +21,7 @@ import (
 // and the server crashes. Once all that has ended, the stream has the desired entries and keeps them. A Mirror, which
 // follows the stream, reports as many entries as the stream has.
 func TestFeed_ConvergesAfterChaos(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for seed := range load.Size[uint64](4, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 // When the NATS server that leads the stream is killed, the feed still publishes and follows changes, and loses no
 // entry.
 func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	cluster.start(t, "n1", "n2", "n3")
@@ -58,7 +58,7 @@ func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
 // A stream with three replicas can't be created on two servers. The feed says so, and creates the stream when the third
 // server starts.
 func TestCluster_WaitsForEnoughServersToCreateTheStream(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	// n3 stays down for now.
@@ -88,7 +88,7 @@ func TestCluster_WaitsForEnoughServersToCreateTheStream(t *testing.T) {
 // The feed uses an existing stream that has too few replicas. It reports that as a flaw: a problem of a feed that still
 // works. It adds the missing replicas when the cluster has enough servers.
 func TestCluster_UsesAStreamWithFewerReplicas(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	cluster.start(t, "n1", "n2")
@@ -122,7 +122,7 @@ func TestCluster_UsesAStreamWithFewerReplicas(t *testing.T) {
 // The replicas of a restored stream report different creation times. Lookup and Watch must not take a new leader for a
 // new stream because of that, but must still notice a stream that was really recreated.
 func TestCluster_ReadersTellANewLeaderFromANewStream(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	cluster.start(t, "n1", "n2", "n3")

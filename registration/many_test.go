@@ -13,7 +13,7 @@ import (
 // A feed publishes thousands of entries without a goroutine for each, and refreshes all of them in time. It also reads
 // all of them back from the stream, and reports them to its follower.
 func TestFeed_KeepsThousandsOfEntriesAlive(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	inVirtualTime(t, func(t *testing.T) {
 		const maxGoroutines = 200
 		entryCount := load.Size(2000, 10_000) // the larger number under the full load

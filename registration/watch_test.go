@@ -202,7 +202,7 @@ func TestMirror_FollowsAtMostMaxEntries(t *testing.T) {
 // of the stream has reported the right entries to its follower. It does not pile up consumers, through which it reads,
 // on the server.
 func TestMirror_SurvivesRestarts(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	inVirtualTime(t, func(t *testing.T) {
 		const crashes, services = 100, 7
 		server := startServer(t, registration.EmbeddedOptions{})

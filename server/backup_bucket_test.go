@@ -55,7 +55,7 @@ func awaitInWhy(t *testing.T, api *client.Client, text string) {
 }
 
 func TestBackup_ANewSeriesInABucketWaitsForTheKey(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	place, uploads := uploadOnlyBucket(t, "")
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place}})
 	defer run(t, s)()
@@ -77,7 +77,7 @@ func TestBackup_ANewSeriesInABucketWaitsForTheKey(t *testing.T) {
 
 // The upgrade stops no series, even if the cluster has no key and the server may not read the old backups.
 func TestBackup_APlainSeriesInABucketContinuesAfterTheUpgrade(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	dir := t.TempDir()
 	before := open(t, server.Options{DataDir: dir})
 	stop := run(t, before)

@@ -17,7 +17,7 @@ import (
 
 // A place that is away is a condition until a backup is there; old backups go, and nothing else.
 func TestBackup_ScheduleRetriesAndPrunes(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	place := filepath.Join(t.TempDir(), "away")
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place, Every: 100 * time.Millisecond, Keep: 2}})
@@ -61,7 +61,7 @@ func TestBackup_ScheduleRetriesAndPrunes(t *testing.T) {
 // A full disk of backups is freed by a lower --backup-keep, as the server's message says: old backups are removed
 // although no new one can be written.
 func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	data, place := t.TempDir(), filepath.Join(t.TempDir(), "away")
 	s := open(t, server.Options{DataDir: data, Backup: server.BackupOptions{To: place, Every: 100 * time.Millisecond, Keep: 2}})
@@ -104,7 +104,7 @@ func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
 
 // A trial restore runs with the settings of the original, and so writes to the same target.
 func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	place := t.TempDir()
 	schedule := server.BackupOptions{To: place, Every: time.Hour, Keep: 1}
@@ -148,7 +148,7 @@ func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
 }
 
 func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	place := t.TempDir()
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place, Every: time.Hour, Keep: 1}})
@@ -181,7 +181,7 @@ func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
 }
 
 func TestBackup_TheErrorOfALostDatabaseHasTheRestoreCommand(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	o := server.Options{Listen: "127.0.0.1:0", DataDir: t.TempDir(), Backup: server.BackupOptions{To: t.TempDir()}}
 	s := open(t, o)

@@ -39,7 +39,7 @@ func backedUp(t *testing.T, c *client.Client, images bool) []byte {
 
 // A backup has one revision, also while others write, and a server restored from it is the same to its members.
 func TestBackup_RestoresTheServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := newSecured(t, server.Options{})
 	c := s.client(s.trust(), s.admin)
@@ -103,7 +103,7 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 }
 
 func TestRestore_Refuses(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)

@@ -25,7 +25,7 @@ func filesOfRoot(dir string) (names []string) {
 }
 
 func TestDataOwner_GetsTheFilesOfRoot(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	t.Parallel()
 	const user = 61898
 	dir, outside, destination := t.TempDir(), t.TempDir(), t.TempDir()

@@ -10,7 +10,7 @@ import (
 
 // The checksum of a file gives access to its content in any project, so a project's key must not learn those of others.
 func TestDeployer_ReadsNoChecksumOfAnotherProject(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	start := w.must(admin, `{ changes(first: 1) { pageInfo { startCursor } } }`, "changes", "pageInfo", "startCursor")

@@ -22,7 +22,7 @@ func deployInShop(name, settings string) string {
 
 // What reaches beyond a project is refused, also in a plan, with the grant that then permits it.
 func TestDeployer_NeedsGrants(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	_, text := w.read(deployer, "mutation", deployInShop("a", `image: "unknown"`))
@@ -71,7 +71,7 @@ func TestDeployer_NeedsGrants(t *testing.T) {
 
 // These inputs name no privilege: only the resolved release has one.
 func TestDeployer_InheritsNoPrivilege(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	const privileged = `capabilities: "NET_ADMIN", volumes: {name: "shop.scripts", path: "/a", readOnly: true},
@@ -109,7 +109,7 @@ func TestDeployer_InheritsNoPrivilege(t *testing.T) {
 }
 
 func TestDeployer_Pulls(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w, content := newProjectCluster(t), new("1")
 	host := w.serveImage(content)
@@ -131,7 +131,7 @@ func TestDeployer_Pulls(t *testing.T) {
 }
 
 func TestDeployer_KeysAndSessions(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	for _, input := range []string{
@@ -169,7 +169,7 @@ func TestDeployer_KeysAndSessions(t *testing.T) {
 
 // This server orders no certificates, so each public name is a condition.
 func TestDeployer_HealthHasItsOwnConditions(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	for _, project := range []string{"zebra", "shop"} {
@@ -184,7 +184,7 @@ func TestDeployer_HealthHasItsOwnConditions(t *testing.T) {
 }
 
 func TestDeployer_RemovesOnlyItsVolume(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	w.refuses("shop.NAME", `removeVolume(input: {name: "zebra"})`)

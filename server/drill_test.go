@@ -12,7 +12,7 @@ import (
 )
 
 func TestDrill_PublishesToNoOutsideFeed(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	outside, url := openWithFeed(t, t.TempDir())
 	defer run(t, outside)()

@@ -49,7 +49,7 @@ func (c *several) setsSecret(value string, changed bool) {
 }
 
 func TestEncryption_OnSeveralServers(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "v3"), t.Context()
 	deploy := func(value string) {
@@ -141,7 +141,7 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 }
 
 func TestEncryption_ListsOnlyPlainBackups(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	identity, err := age.GenerateHybridIdentity()
 	check(t, err)

@@ -87,7 +87,7 @@ func flipBit(path string) error {
 }
 
 func TestSeveral_RepairEachOthersFiles(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, (*server.Options).CheckFilesOften, "s2", "s3")
 	files := c.storeFiles(tree(t, "a", 1000))
@@ -144,7 +144,7 @@ func TestFiles_ASingleServerNamesWhatIsLost(t *testing.T) {
 }
 
 func TestSeveral_FindATargetThatTheyDoNotShare(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	volumes := t.TempDir()
 	c := newSeveral(t, func(o *server.Options) {
@@ -168,7 +168,7 @@ func TestSeveral_FindATargetThatTheyDoNotShare(t *testing.T) {
 }
 
 func TestSeveral_ADamagedDatabaseIsNoReasonForASecondCluster(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2")
 	c.stop("s2")

@@ -13,7 +13,7 @@ import (
 )
 
 func TestSeveral_TheNextLeaderDeliversAWaitingAlert(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	box := inbox.HTTP(t)
 	box.Refuse(func(inbox.Item) int { return http.StatusBadGateway })

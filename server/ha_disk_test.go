@@ -36,7 +36,7 @@ func hangDiskTests(t *testing.T, dataDir string) (repair func()) {
 
 // A leader whose disk hangs gives up only if the others can elect a new one. Until then it stays, and names the disks.
 func TestSeveral_ALeaderWhoseDiskHangsStaysUntilAMajorityCanStore(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	leader := c.settle()
@@ -79,7 +79,7 @@ func TestSeveral_ALeaderWhoseDiskHangsStaysUntilAMajorityCanStore(t *testing.T) 
 
 // Only a leader tests its disk regularly. A follower tests its own when its log lags, and the leader then names it.
 func TestSeveral_NameAFollowerWhoseDiskHangs(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	follower := c.follower()
@@ -103,7 +103,7 @@ func TestSeveral_NameAFollowerWhoseDiskHangs(t *testing.T) {
 
 // If the disks of all servers are full, the leader refuses changes but keeps answering. No server is ready then.
 func TestDiskReserve_ALeaderWithoutSuccessorKeepsAnsweringOnAFullDisk(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	disk := t.TempDir()
 	smalldisk.Mount(t, disk, 200)
 	c := newSeveral(t, func(o *server.Options) { o.DataDir = filepath.Join(disk, o.Several.Name) }, "s2", "s3")

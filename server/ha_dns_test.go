@@ -34,7 +34,7 @@ func (c *several) awaitDNS(member, name, want string) {
 }
 
 func TestSeveral_FollowersAnswerDNS(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, listenForDNS(t), "s2", "v3")
 	c.write("web", 1)
@@ -62,7 +62,7 @@ func TestSeveral_FollowersAnswerDNS(t *testing.T) {
 }
 
 func TestSeveral_LeaderAnswersDNSWithoutItsOwnPort(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil)
 	c.write("web", 1)

@@ -64,7 +64,7 @@ func (a abortedRequests) Write(line []byte) (int, error) {
 }
 
 func TestSeveral_EventStreamsResume(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) {
 		o.Several.ElectionTimeout = 3 * time.Second // a busy machine must not cause an election

@@ -21,7 +21,7 @@ import (
 
 // One server becomes three, loses one, and gets a new one. Another program publishes and reads all the while.
 func TestSeveralFeeds_FollowTheServers(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t)), context.Background()
 	other := c.stranger("s1")
@@ -92,7 +92,7 @@ func TestSeveralFeeds_FollowTheServers(t *testing.T) {
 
 // The leader of two has the only replica.
 func TestSeveralFeeds_LeaveARemovedLeader(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -108,7 +108,7 @@ func TestSeveralFeeds_LeaveARemovedLeader(t *testing.T) {
 
 // A consumer with one replica may be on the server that is removed.
 func TestSeveralFeeds_LeaveAServerBeforeItIsRemoved(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t), "s2", "s3"), context.Background()
 	other, follower := c.stranger("s1"), c.follower()
@@ -128,7 +128,7 @@ func TestSeveralFeeds_LeaveAServerBeforeItIsRemoved(t *testing.T) {
 
 // The registry could do without two of four servers, one after the other. The feed has to move in between.
 func TestSeveralFeeds_KeepTheirMajority(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2", "s3", "s4")
 	other := c.stranger("s1")
@@ -141,7 +141,7 @@ func TestSeveralFeeds_KeepTheirMajority(t *testing.T) {
 }
 
 func TestSeveralFeeds_AreFilledAgainAfterARecovery(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -169,7 +169,7 @@ func TestSeveralFeeds_AreFilledAgainAfterARecovery(t *testing.T) {
 
 // A move that fails leaves the feed where it is. If that server is then lost, the database still has the entries.
 func TestSeveralFeeds_AreFilledAgainIfTheirOnlyServerIsLost(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s2")
@@ -191,7 +191,7 @@ func TestSeveralFeeds_AreFilledAgainIfTheirOnlyServerIsLost(t *testing.T) {
 }
 
 func TestSeveralFeeds_Refusals(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t))
 	o := c.options("s2")
@@ -229,7 +229,7 @@ var feedEntries = flag.Int("feed.entries", 300, "number of entries with which th
 
 // TestSeveralFeeds_MoveAFullStream logs for how long the feed takes no entry.
 func TestSeveralFeeds_MoveAFullStream(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, withNATS(t), "s2")
 	other := c.stranger("s1")
@@ -254,7 +254,7 @@ func TestSeveralFeeds_MoveAFullStream(t *testing.T) {
 // NATS can assign the consumer of a reader that reconnects to the server that has just stopped. The reader then repeats
 // its request with the same name.
 func TestSeveralFeeds_FreeAConsumerOnAStoppedServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, withNATS(t), "s2", "s3"), context.Background()
 	gone := c.follower()

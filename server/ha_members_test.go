@@ -23,7 +23,7 @@ import (
 
 // A follower forwards the address of its caller. Clients can neither forge it nor use the routes between servers.
 func TestSeveral_OnlyMembersAreBelieved(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2")
 	send := func(name string, config *tls.Config, path, body string) (int, error) {
@@ -62,7 +62,7 @@ func TestSeveral_OnlyMembersAreBelieved(t *testing.T) {
 }
 
 func TestSeveral_RemoveAndReplace(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "s3"), t.Context()
 	c.write("web", 3)
@@ -101,7 +101,7 @@ func TestSeveral_RemoveAndReplace(t *testing.T) {
 }
 
 func TestSeveral_UpgradeTheLeaderLast(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.Version = "0.9.0" }, "s2", "s3")
 	next := "s3"
@@ -120,7 +120,7 @@ func TestSeveral_UpgradeTheLeaderLast(t *testing.T) {
 
 // Elections and leases count elapsed time, so a clock that is set changes neither.
 func TestSeveral_ClocksJump(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	jumps := map[string]*atomic.Int64{"s1": {}, "s2": {}, "s3": {}}
 	c := newSeveral(t, func(o *server.Options) {
@@ -143,7 +143,7 @@ func TestSeveral_ClocksJump(t *testing.T) {
 }
 
 func TestSeveral_Refusals(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil)
 	late := func(d time.Duration) func() time.Time { return func() time.Time { return time.Now().Add(d) } }
@@ -213,7 +213,7 @@ func TestSeveral_Refusals(t *testing.T) {
 
 // Servers are known by their addresses. One that listens elsewhere neither counts for another, nor stays the leader.
 func TestSeveral_AServerAtAnotherAddress(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	c.stop("s2")

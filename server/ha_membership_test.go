@@ -22,7 +22,7 @@ import (
 
 // One server becomes three under a watch. All that was acknowledged is there after the loss of the leader.
 func TestSeveral_AnotherTakesOver(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	// A busy machine must not cause an election.
 	c, ctx := newSeveral(t, func(o *server.Options) { o.Several.ElectionTimeout = 3 * time.Second }), t.Context()
@@ -93,7 +93,7 @@ func TestSeveral_AnotherTakesOver(t *testing.T) {
 }
 
 func TestSeveral_TwoAndAVote(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "v3")
 	for round := range 2 {
@@ -119,7 +119,7 @@ func TestSeveral_TwoAndAVote(t *testing.T) {
 }
 
 func TestSeveral_AServerThatMissedTheLogCopiesTheDatabase(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.KeepEntries(10) }, "s2", "s3")
 	image, err := c.api.ImportImage(t.Context(), "old", "here", bytes.NewReader(tree(t, "a", 1000)))
@@ -145,7 +145,7 @@ func TestSeveral_AServerThatMissedTheLogCopiesTheDatabase(t *testing.T) {
 }
 
 func TestSeveral_ANewAdminKeyAtAFollower(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2")
 	c.stop("s2")
@@ -157,7 +157,7 @@ func TestSeveral_ANewAdminKeyAtAFollower(t *testing.T) {
 }
 
 func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	for range 4 {
@@ -170,7 +170,7 @@ func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
 }
 
 func TestSeveral_ClientsLearnThatTheMajorityIsLost(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	api, err := client.New(client.Options{

@@ -43,7 +43,7 @@ func (c *several) readers() (said map[string]string, problems []model.Problem) {
 }
 
 func TestSeveral_AProblemOutlastsItsLeader(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const (
 		code  = "APP_UNHEALTHY"

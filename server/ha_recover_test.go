@@ -18,7 +18,7 @@ import (
 )
 
 func TestSeveral_RecoverFromALostMajority(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "s3"), t.Context()
 	c.write("web", 5)
@@ -70,7 +70,7 @@ func TestSeveral_RecoverFromALostMajority(t *testing.T) {
 }
 
 func TestSeveral_BackUpAndRestore(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, nil, "s2", "s3")
 	c.write("web", 5)
@@ -100,7 +100,7 @@ func TestSeveral_BackUpAndRestore(t *testing.T) {
 
 // A server that has the end of the log but not the database must not look like the best one to recover.
 func TestSeveral_RecoveryCountsOnlyWhatCanBeApplied(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.KeepEntries(10) }, "s2", "v3")
 	c.stop("s2")

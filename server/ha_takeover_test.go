@@ -22,7 +22,7 @@ import (
 )
 
 func TestSeveral_FormerServersRefuseWhoKnowsOfTheRecovery(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2"), t.Context()
 	c.stop("s1")
@@ -76,7 +76,7 @@ type pause chan struct{}
 func (p pause) Read([]byte) (int, error) { <-p; return 0, io.EOF }
 
 func TestSeveral_TransfersContinueOverATakeOver(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, ctx := newSeveral(t, nil, "s2", "s3"), t.Context()
 	leader, archive, halfway := c.settle(), tree(t, "a", 200_000), make(pause)
@@ -116,7 +116,7 @@ func (r *rereads) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func TestSeveral_AFullLeaderIsNoReasonToSendAgain(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(o *server.Options) { o.ImageReserve = 1 << 60 }, "s2")
 	body := &rereads{Reader: bytes.NewReader(tree(t, "a", 1000))}

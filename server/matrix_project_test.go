@@ -105,7 +105,7 @@ func deployerCalls() map[string][]string {
 
 // A project's key reads of its project what an OPERATOR does, and learns and changes nothing of another.
 func TestMatrix_Deployer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	w.completeBackup()
@@ -212,7 +212,7 @@ func (w *projectCluster) serveImage(content *string) string {
 
 // The routes that are open to a DEPLOYER reach nothing of another project, and no privileged app of its own.
 func TestMatrix_DeployerRoutes(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newProjectCluster(t)
 	w.change(admin, `deployApp(input: {name: "vpn", project: "shop", image: "shop.web", capabilities: "NET_ADMIN"})`)

@@ -33,7 +33,7 @@ func passes() []string { return []string{"", "CONFLICT", "UNAVAILABLE"} }
 
 // The schema's every field has a rule here, and every rule its field.
 func TestMatrix_Fields(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	w := newAccessCluster(t)
 	kinds := map[string]map[string]rule{"query": queries(), "mutation": mutations(), "subscription": subscriptions()}
 	// Queries come first: the mutations create so many objects that a first page can lack the foreign ones.

@@ -123,7 +123,7 @@ func TestMountedFiles_BelongToReleases(t *testing.T) {
 }
 
 func TestMountedFiles_HaveTheSameIDOnEveryServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c := newSeveral(t, func(*server.Options) {}, "s2", "s3")
 	_, err := c.api.ImportImage(t.Context(), "tree", "here", bytes.NewReader(tree(t, "a", 10)))

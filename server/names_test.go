@@ -124,7 +124,7 @@ func (w *accessCluster) answer(caller, operation string) string {
 func mentions(text, id string) bool { return regexp.MustCompile(`\b` + id + `\b`).MatchString(text) }
 
 func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	schema, calls, w := apischema.Load(), namedCalls(), newAccessCluster(t)
 	for _, definition := range schema.Types {
@@ -206,7 +206,7 @@ func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
 }
 
 func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newAccessCluster(t)
 	began := w.must(admin, `{ serverInfo { cursor } }`, "serverInfo", "cursor")

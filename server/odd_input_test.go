@@ -27,7 +27,7 @@ const oddSeed = 7
 // Whatever a caller sends is the caller's mistake, if it is one: never INTERNAL, and no
 // error in the log.
 func TestOddInput_IsNoFaultOfTheServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	log := &errorLog{}
 	w := newClusterThatLogs(t, log)
 	schema := apischema.Load()

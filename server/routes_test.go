@@ -61,7 +61,7 @@ func ways() map[string]way {
 
 // Every route that is served has a rule here, and every rule its route.
 func TestMatrix_Routes(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newAccessCluster(t)
 	rules := ways()

@@ -15,7 +15,7 @@ import (
 )
 
 func TestSeveral_KeepCheckingAnExternalService(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()

@@ -17,7 +17,7 @@ import (
 )
 
 func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	w := newAccessCluster(t)
 	w.must(node, strings.Replace(registration("a1", w.ids["own uid"]), "images:", `features: "uploads", images:`, 1))
@@ -53,7 +53,7 @@ func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
 }
 
 func TestUploads_TheLimitIsNamed(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := open(t, server.Options{MaxUpload: 1000})
 	defer run(t, s)()
@@ -68,7 +68,7 @@ func TestUploads_TheLimitIsNamed(t *testing.T) {
 }
 
 func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir})
@@ -103,7 +103,7 @@ func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
 }
 
 func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

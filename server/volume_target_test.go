@@ -11,7 +11,7 @@ import (
 )
 
 func TestVolumeTarget_IsTestedAndStored(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	type input = model.SetVolumeBackupTargetInput
 	c, ctx := newSeveral(t, nil), t.Context()
@@ -60,7 +60,7 @@ func TestVolumeTarget_IsTestedAndStored(t *testing.T) {
 }
 
 func TestSeveral_ShareTheStoredVolumeTarget(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	c, dir := newSeveral(t, (*server.Options).CheckFilesOften, "s2", "v3"), t.TempDir()
 	leader := c.settle()

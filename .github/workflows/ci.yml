@@ -16,7 +16,7 @@ concurrency:
 jobs:
   ci:
     runs-on: [self-hosted, linux] # see "Workflows" in CONTRIBUTING.md
-    timeout-minutes: 120
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:

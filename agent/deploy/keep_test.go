@@ -152,7 +152,7 @@ func TestManager_KeepsNoRubbish(t *testing.T) {
 
 // TestManager_MakesRoom deploys onto a disk that is full of what nothing uses any more.
 func TestManager_MakesRoom(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=3m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

@@ -312,7 +312,7 @@ func evil(t *testing.T) []byte {
 }
 
 func TestPuller_AFullDiskLeavesNothing(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=4m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

@@ -17,7 +17,7 @@ import (
 )
 
 func TestStore_BuildMinimal(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot, "busybox")
+	tier.Require(t, tier.Full, tier.ContainerRoot, "busybox")
 	defer syscall.Umask(syscall.Umask(0o077))
 	dir := filepath.Join(t.TempDir(), "images")
 	store := image.Open(dir)

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	if key, found := os.LookupEnv(peersVariable); found {
 		simulatePeers(key)
 	}
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{}))
 }
 

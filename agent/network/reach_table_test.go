@@ -231,7 +231,7 @@ func (o *gatewaySite) followAdvice(code string) {
 }
 
 func TestWhoReachesWhat_WithUfw(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "ufw")
+	tier.Require(t, tier.Full, tier.Root, "ufw")
 	o := newGatewaySite(t, newSite(t))
 	o.stopAgent(o.node)
 	o.node.router = network.NewRouter(o.node.network, network.RouterOptions{Keeper: o.node, Publisher: o.publisher})

@@ -168,7 +168,7 @@ func probeLayer(t *testing.T) []byte {
 
 // TestDocker_ShowsTheSame runs one program from one image with runc, set up as Docker does, and as a service.
 func TestDocker_ShowsTheSame(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "runc", "gcc")
+	tier.Require(t, tier.Full, tier.Root, "runc", "gcc")
 	h := newHost(t)
 	d, layer := h.openWithSettings(t), probeLayer(t)
 	machine := h.containerSpec(t, "a", layer)

@@ -289,7 +289,7 @@ func TestLinks_StayInTheRoot(t *testing.T) {
 
 // TestDocker_FollowsLinksTheSame has runc confirm what TestLinks_StayInTheRoot wants.
 func TestDocker_FollowsLinksTheSame(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "runc", "gcc")
+	tier.Require(t, tier.Full, tier.Root, "runc", "gcc")
 	h := newHost(t)
 	manual, err := os.ReadFile("../../docs/reference/docker.md")
 	noError(t, err)

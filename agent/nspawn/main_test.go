@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 	longest := []string{
 		"TestSystemd_SameTests", "TestSystemd_Conforms", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded",
 	}
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	downloading := []string{"TestFilter_OnDebian12And13", "TestLinks_OnDebian12And13"}
 	os.Exit(isolate.Run(m, isolate.Options{First: longest, HostNetwork: downloading, Around: isolate.FindLeaks}))
 }

@@ -259,7 +259,7 @@ func TestDelivery_AClientThatReadsNothing(t *testing.T) {
 // A client that reads a little at a time gets all events, although that takes longer in all than WriteStall allows a
 // connection to make no progress.
 func TestDelivery_ASlowClient(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const stall, total = 400 * time.Millisecond, 30_000
 	withAndWithoutTLS(t, transport.Options{WriteStall: stall}, func(t *testing.T, f *fixture) {
 		f.change(total)

@@ -14,7 +14,7 @@ import (
 
 // A log is deleted early only if the disk is short of space, and the server says that its app was removed.
 func TestDiskReserve_LogsOfRemovedAppsMakeRoom(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 100)
 	s := applog.Store{Dir: filepath.Join(dir, "logs")}

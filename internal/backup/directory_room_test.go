@@ -14,7 +14,7 @@ import (
 )
 
 func TestDiskReserve_RefusesBackupsButNotPruning(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 200)
 	target, err := backup.OpenTarget(dir)

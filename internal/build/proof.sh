@@ -4,7 +4,7 @@
 #   internal/build/proof.sh [NAME]
 #
 # Each proof is a script in internal/build/proofs that runs from the top of the
-# repository. `.ci/run` runs a short form of the same tests.
+# repository. `.ci/full` runs a short form of the same tests.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 proofs=internal/build/proofs

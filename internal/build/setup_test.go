@@ -94,10 +94,10 @@ func TestSetup(t *testing.T) {
 		"run needs nothing":   {what: "run", env: "NODE="},
 		"test needs packages": {what: "quick", says: []string{"installing 1 Debian packages"}, calls: missing},
 		"no Node.js":          {what: "generate", env: "NODE=", fails: true, says: []string{"need Node.js 26 or later"}},
-		"an old Node.js":      {what: "ci", env: "NODE=24.9.0", fails: true, says: []string{"need Node.js 26 or later"}},
-		"ci needs packages":   {what: "ci", calls: missing},
+		"an old Node.js":      {what: "full", env: "NODE=24.9.0", fails: true, says: []string{"need Node.js 26 or later"}},
+		"full needs packages": {what: "full", calls: missing},
 		"a user is told":      {what: "quick", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
-		"ci omits nothing":    {what: "ci", env: "ID=1000", fails: true, says: []string{"sudo apt-get update"}},
+		"gate omits nothing":  {what: "gate", env: "ID=1000", fails: true, says: []string{"sudo apt-get update"}},
 		"an old Go":           {what: "quick", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
 		"Go gets a newer one": {what: "run", env: "GO=1.24.4"},
 		"another distribution": {

@@ -21,7 +21,7 @@ func multiply(format string) (text string) {
 }
 
 func TestFindings(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for _, c := range [][]string{
 		{web("privileged: true\nlogging: {driver: a}\npid: host"), ":4: refused: services.web.priv", ":5: noted", ":6: refused"},
 		{"x-a: &a\n  pid: host\n" + web("<<: *a"), "compose.yaml:2: refused: services.web.pid"},
@@ -100,7 +100,7 @@ func keepsSecrets(t *testing.T, file, text string) {
 }
 
 func TestFindings_NoneForDefaults(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	text := web("privileged: false\nipc: private\nports: [80]\nuser: ${OUTER:-$UNSET}\ncommand: a $$B\nsecrets: [s]") +
 		"secrets: {s: {environment: PLAIN}}"
 	if found := findings(load(t, write(t, text))); found != "" {
@@ -154,7 +154,7 @@ func checkAnyFile(t *testing.T, text string) (accepted bool) {
 }
 
 func TestTranslate_AnyValueAtAnyKey(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	var keys []string
 	for _, rule := range composefile.Rules() {
 		for _, key := range rule.Keys {

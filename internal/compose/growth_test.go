@@ -18,7 +18,7 @@ func numbered(count int, format string) string {
 }
 
 func TestTranslate_WithoutDirectoryLimitsGrowth(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const two = "services:\n  s0: {image: a}\n  s1: {image: a}\n"
 	const expanded = "more than 20000 values"
 	for name, c := range map[string]struct{ text, want string }{
@@ -55,7 +55,7 @@ func TestTranslate_CountsRangesOfPortsBeforeExpandingThem(t *testing.T) {
 }
 
 func TestTranslate_WithoutDirectoryAcceptsALargeProject(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	p := paste(t, web("")+numbered(255, "  s%[1]d: {image: a, depends_on: [web], volumes: ['./d%[1]d:/d'], ports: [80]}\n"))
 	if p.Files.Refusals() > 0 || len(p.Binds) != 255 {
 		t.Errorf("%d binds, and %s", len(p.Binds), findings(p))
@@ -64,7 +64,7 @@ func TestTranslate_WithoutDirectoryAcceptsALargeProject(t *testing.T) {
 
 // A search along each chain of these dependencies would never end.
 func TestTranslate_AcceptsManyChainsOfDependencies(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for _, key := range []string{"depends_on", "links", "volumes_from"} {
 		text := "services:\n  s0: {image: a}\n  s1: {image: a}\n" + numbered(80, "  s%d: {image: a, "+key+": [s%d, s%d]}\n")
 		contains(t, compact(accept(t, write(t, text)).Service("s81").DependsOn), "app:s79", "app:s80")

@@ -86,7 +86,7 @@ func contains(t *testing.T, text string, parts ...string) {
 }
 
 func TestTranslate_Settings(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const db = "  db: {image: db, volumes: [/data]}\n"
 	for _, c := range [][]string{
 		{web(`command: sh -c 'echo $$A "b"'`), `command:[sh,-c,echo $A \b\]`},

@@ -87,7 +87,7 @@ func TestTranslate_TraefikLabels(t *testing.T) {
 }
 
 func TestTranslate_SettingsOfARemovedTraefik(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const (
 		open, locked, off = "[{host:a.example}]", "[{host:a.example,logins:[u:$2y]}]", "[{host:a.example,!traefik.enable}]"
 		config            = "{providers: {docker: {}}, entryPoints: {web: {http: {middlewares: [m@docker]}}}}"
@@ -129,7 +129,7 @@ func TestAddHost_ConfirmsOnlyThatHost(t *testing.T) {
 }
 
 func TestTranslate_MixedLabels(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	random := rand.New(rand.NewPCG(1, 2))
 	cases := labelCases()
 	for range 200 {

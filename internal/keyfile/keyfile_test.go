@@ -71,7 +71,7 @@ func TestRead_Refuses(t *testing.T) {
 }
 
 func TestReplace_KeepsTheOwner(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	path := filepath.Join(t.TempDir(), "key")
 	if err := keyfile.Replace(path, nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("what is not there: %v", err)

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "nats-server")
+	tier.Default(tier.Full, "nats-server")
 	m.Run()
 }

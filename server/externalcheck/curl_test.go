@@ -182,7 +182,7 @@ func answerTargets(t *testing.T, plain, closed string) map[string]target {
 }
 
 func TestHTTP_AgreesWithCurl(t *testing.T) {
-	tier.Require(t, tier.CI, "curl", tier.IPv6)
+	tier.Require(t, tier.Full, "curl", tier.IPv6)
 	plain := "http://" + serve(t, "127.0.0.1", nil, pages())
 	listener := listen(t, "127.0.0.2") // no other listener can take its port
 	closed := "http://" + listener.Addr().String()

@@ -57,7 +57,7 @@ func startServer(t *testing.T, endpoint, program string, arguments ...string) {
 }
 
 func TestDNS_AsksDnsmasq(t *testing.T) {
-	tier.Require(t, tier.CI, "dnsmasq")
+	tier.Require(t, tier.Full, "dnsmasq")
 	endpoint := startDnsmasq(t)
 	const lacks = "CRITICAL CONTENT"
 	for name, c := range map[string]struct{ query, record, body, want, output string }{

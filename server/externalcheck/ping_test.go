@@ -55,7 +55,7 @@ func ping(host string, timeout time.Duration) model.ExternalChecks {
 }
 
 func TestPing_WithAndWithoutRoot(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	if !inOwnNetwork(t) {
 		return
 	}
@@ -108,7 +108,7 @@ func answerAfterSecondEcho(conn *icmp.PacketConn, answered int) {
 }
 
 func TestPing_TimesTheEchoThatWasAnswered(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	if !inOwnNetwork(t) {
 		return
 	}

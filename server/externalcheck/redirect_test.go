@@ -169,7 +169,7 @@ func (p pair) curlArguments() []string {
 }
 
 func TestHTTP_AgreesWithCurlOnEachRedirectAndKey(t *testing.T) {
-	tier.Require(t, tier.CI, "curl", tier.IPv6)
+	tier.Require(t, tier.Full, "curl", tier.IPv6)
 	s := &shop{}
 	forEachPair(t, s, func(t *testing.T, p pair) {
 		output, err := exec.Command("curl", p.curlArguments()...).Output()

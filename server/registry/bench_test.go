@@ -51,7 +51,7 @@ func write(t testing.TB, w *fixture.Server, callers, n int) float64 {
 }
 
 func TestCommit_ManyCallersShareATransaction(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	// A transaction has the callers that got a processor during the previous one. That is 60 on an idle machine, and
 	// about 20 on a crowded one.

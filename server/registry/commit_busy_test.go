@@ -13,7 +13,7 @@ import (
 )
 
 func TestCommit_ManyCallersAreNotAwaitedWhileAllProcessorsAreBusy(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	w := fixture.Open(t, fixture.Setup{})
 	commit := func(during func()) {
 		fixture.Commit(t, w.Registry, func(state.View, *state.Writes) error { during(); return nil })

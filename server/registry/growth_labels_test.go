@@ -13,7 +13,7 @@ import (
 
 // A page of selected services reads about as many rows as it returns, also if all services have one of the labels.
 func TestGrowth_ASelectedPageReadsWhatItReturns(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

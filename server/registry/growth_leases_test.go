@@ -131,7 +131,7 @@ func (c *leaseCrowd) play(step leaseStep, meter func() int64) int64 {
 }
 
 func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const small, large = 240, 720 // fewer leases change between two surveys, which makes them look cheaper
 	rowsOfEach := func(t *testing.T, size int, hasOneName bool) (rows []int64) {
@@ -160,7 +160,7 @@ func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
 }
 
 func TestGrowth_LeasesThatHaveReturnedCostNothingAtRest(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, 200, false)
@@ -193,7 +193,7 @@ func TestReportCheck_AFirstReportWaitsForNoPause(t *testing.T) {
 }
 
 func TestGrowth_FirstReportsShareCommits(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, 100, false)
@@ -213,7 +213,7 @@ func TestGrowth_FirstReportsShareCommits(t *testing.T) {
 }
 
 func TestScale_AllNamesStayDownAfterTheirLeasesAreRemoved(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		crowd := openLeaseCrowd(t, load.Size(2010, model.MaxExternalServices), false)

@@ -14,7 +14,7 @@ import (
 
 // Each step of a maintenance reads a fixed number of rows for each of its services, however many those are.
 func TestGrowth_AMaintenanceCostsTheSameForEachService(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const small, large = 100, 400
 	all, acknowledge := model.Map{"env": "prod"}, []string{model.WarnFeedNameEmptied}

@@ -39,7 +39,7 @@ func registerExternal(t *testing.T, w *fixture.Server, number int, check model.C
 }
 
 func TestGrowth_WaitingTTLChecksAreNotVisited(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

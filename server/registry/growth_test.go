@@ -149,7 +149,7 @@ func costs(t *testing.T, cluster sizedCluster, size int, times int64) map[string
 func manyNodes() int { return load.Size(1000, 10_000) }
 
 func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	compareCosts(t, grown, manyNodes(), 20)
 }
 
@@ -186,7 +186,7 @@ func BenchmarkGrowth(b *testing.B) {
 }
 
 func TestGrowth_AHeartbeatDoesNotVisitInstances(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64

@@ -35,7 +35,7 @@ type publishers struct {
 // TestPublishPolicy_FollowsChanges: evaluating only the affected services gives the same entries as evaluating all, at
 // any time, and the feed gets the same entries by differences.
 func TestPublishPolicy_FollowsChanges(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for seed := range load.Size[uint64](2, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -99,7 +99,7 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 }
 
 func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	small, large := rowsRead(t, 100), rowsRead(t, manyNodes())
 	maps.Copy(small, rowsReadForAService(t, 100))
@@ -115,7 +115,7 @@ func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
 
 // A sweep looks at the instances of those nodes only that may have other conditions.
 func TestScale_ASweepReadsNoInstances(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const nodes, instances = 100, 5_000
 	dir := t.TempDir()

@@ -188,7 +188,7 @@ func (m *fullLog) checkSwept(t *rapid.T) {
 }
 
 func TestStore_CompactKeepsWhatReplayNeeds(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	root := t.TempDir()
 	made(t, filepath.Join(root, "empty"), 0)
 	runs := 0

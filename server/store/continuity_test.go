@@ -50,7 +50,7 @@ func TestCheckpoint_MakesTheDatabaseFileWhole(t *testing.T) {
 
 // A server can be killed at any moment between commits and checkpoints, and starts again.
 func TestOpen_AcceptsWhatAKillLeaves(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	dir := t.TempDir()
 	s := open(t, store.Options{Dir: dir})
 	j := newJournal(load(t, s))

@@ -15,7 +15,7 @@ import (
 // free space. The server still starts after all of them. An app takes all free space after each step. The disk counts
 // as failed from the first refusal of a request.
 func TestDiskReserve_LastsForHealthForFreeingSpaceAndForAStart(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 1200)
 	s := open(t, store.Options{Dir: dir})

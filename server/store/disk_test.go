@@ -15,7 +15,7 @@ import (
 
 // TestStore_CheckDisk fills a real disk, and makes room again.
 func TestStore_CheckDisk(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

@@ -113,7 +113,7 @@ func everyWrite(t *testing.T, s *store.Store, text string, r *rand.Rand) {
 
 // Stores that get the same entries are equal, and equal to a single store that has made the same writes by itself.
 func TestReplica_EntriesHaveEveryColumn(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for seed := range uint64(5) {
 		dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 		single := open(t, store.Options{Dir: dirs[0]})

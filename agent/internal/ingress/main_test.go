@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{}))
 }
 

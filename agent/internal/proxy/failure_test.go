@@ -115,7 +115,7 @@ func TestHugeHeader(t *testing.T) {
 }
 
 func TestEventStream_FlowsUntilTheLastReplicaIsWithdrawn(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -131,7 +131,7 @@ func TestEventStream_FlowsUntilTheLastReplicaIsWithdrawn(t *testing.T) {
 }
 
 func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, _ := w.(http.Hijacker).Hijack()
@@ -145,7 +145,7 @@ func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
 }
 
 func TestLongRequest_EndsIfItKeepsTheLastReplicaFromStopping(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := newSite(t)
 	arrived := make(chan struct{})

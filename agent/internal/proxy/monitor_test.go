@@ -72,7 +72,7 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 }
 
 func TestRecords_CountAHungRequestAsAServerError(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Hang") == "in the body" {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRecords_HaveThePagesThatHaveWorked(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	s := newSite(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.Header.Get("Accept"))
 		if r.URL.Path == "/missing" {

@@ -191,7 +191,7 @@ func TestRecords(t *testing.T) {
 }
 
 func TestRecords_AreBounded(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	s := newSite(t)
 	const requests = 3000
 	for range requests {

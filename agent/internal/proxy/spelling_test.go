@@ -143,7 +143,7 @@ func checkSpellings(t *testing.T, app string) {
 }
 
 func TestSpellings_Mux(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	mux := http.NewServeMux()
 	for path, page := range map[string]string{"/": "public", "/admin/": "SECRET", "/admin/hook/": "public"} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, page) })
@@ -152,7 +152,7 @@ func TestSpellings_Mux(t *testing.T) {
 }
 
 func TestSpellings_Nginx(t *testing.T) {
-	tier.Require(t, tier.CI, "nginx")
+	tier.Require(t, tier.Full, "nginx")
 	dir, address := t.TempDir(), testport.Address(t)
 	file := writeFile(t, dir, "nginx.conf", fmt.Sprintf(nginxApp, address))
 	startProgram(t, address, nil, "nginx", "-e", "stderr", "-p", dir, "-c", file)

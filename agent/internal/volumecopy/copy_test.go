@@ -126,7 +126,7 @@ func describe(t *testing.T, root string) (lines []string) {
 }
 
 func TestUpdate_KeepsEveryKindOfFileThroughEveryChange(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	p := newPair(t, `mkdir -p dir/deep empty to-file
 		for f in a c d gone to-dir same-time setuid to-file/x "$(printf 'dir/\377\n x')"; do echo "$f" > "$f"; done
 		ln a dir/deep/a2; ln a a3; ln -s /nowhere out; ln -s a link; ln -P link link2; mkfifo pipe; : > none

@@ -245,7 +245,7 @@ func groupHere(t *testing.T) cgroup.Group {
 }
 
 func TestGroup_OnThisHost(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	g := groupHere(t)
 	limits := cgroup.Limits{CPUPercent: 50, MemoryMB: 64, Processes: 20}
 	for _, step := range []func() error{
@@ -304,7 +304,7 @@ func join(t *testing.T, g cgroup.Group) *exec.Cmd {
 
 // A check can end at any moment of a backup's pause.
 func TestGroup_OnThisHostThawsWhileGroupsEnd(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	g := groupHere(t)
 	if err := g.Create(); err != nil {
 		t.Fatal(err)

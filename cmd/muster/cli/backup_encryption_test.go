@@ -57,7 +57,7 @@ func (m *serverMachine) why() string {
 }
 
 func TestBackupCreate_UsesTheBackupKeyUnlessAFlagChoosesOtherwise(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, file := newServerMachine(t), filepath.Join(t.TempDir(), "muster.backup")
 	m.start()
 
@@ -82,7 +82,7 @@ func TestBackupCreate_UsesTheBackupKeyUnlessAFlagChoosesOtherwise(t *testing.T) 
 // A series in a directory is plain until the cluster gets a key. The key then encrypts a new backup at once, with the
 // images beside it.
 func TestBackupTo_IsEncryptedAsSoonAsTheClusterHasAKey(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place)
 	m.expect(exit.OK, "revision", "", "backup", "show", m.awaitBackups(place, 1))
@@ -114,7 +114,7 @@ func TestBackupTo_IsEncryptedAsSoonAsTheClusterHasAKey(t *testing.T) {
 
 // The plain backups that this version has written for lack of a key don't make a series one from before the upgrade.
 func TestBackupTo_UsesAKeyThatWasCreatedWhileTheScheduleWasOff(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place)
 	first := m.awaitBackups(place, 1)
@@ -130,7 +130,7 @@ func TestBackupTo_UsesAKeyThatWasCreatedWhileTheScheduleWasOff(t *testing.T) {
 }
 
 func TestBackupTo_ASeriesThatWasPlainBeforeTheUpgradeStaysPlain(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	key := m.createBackupKey()
@@ -161,7 +161,7 @@ func TestBackupTo_ASeriesThatWasPlainBeforeTheUpgradeStaysPlain(t *testing.T) {
 }
 
 func TestBackupTo_IsPlainOnRequestWithoutANotice(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.createBackupKey()

@@ -11,14 +11,14 @@ import (
 )
 
 func TestBackupCreate_RefusesABucket(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	if code, _, said := run(nil, "backup", "create", "s3://bucket/prefix/name"); code != exit.Usage || !strings.Contains(said, "--backup-to") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }
 
 func TestBackupRestore_ReadsAVariableFromAWindowsFile(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	dir := filepath.Join(t.TempDir(), "data")
 	env := map[string]string{"MUSTER_DATA_DIR": "\ufeff" + dir + "\r"}
 	if _, _, said := run(env, "backup", "restore", "-"); !strings.Contains(said, "restoring into "+dir+"\n") {

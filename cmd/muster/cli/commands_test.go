@@ -14,7 +14,7 @@ import (
 )
 
 func TestHelp_HasNoLongList(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for c := range cli.Commands() {
 		_, out, _ := run(nil, append(strings.Fields(c.CommandPath())[1:], "--help")...)
 		for section := range strings.SplitSeq(out, "\n\n") {

@@ -98,7 +98,7 @@ func words(line string) (out []string) {
 
 // Every command that a page tells people to type is one, with flags that it has.
 func TestDocs_CommandsAreThere(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	count := 0
 	for path, page := range pages(t) {
 		for _, line := range commandLines(page) {

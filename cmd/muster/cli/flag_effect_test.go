@@ -34,7 +34,7 @@ func flagsInHelp(t *testing.T, c *cobra.Command) (names []string) {
 // A flag has an effect if code that the command can reach uses its variable. Validating the value does not count, nor
 // does copying it to a field that nothing uses. New flags need no entry here.
 func TestFlags_HaveAnEffect(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	source, runs := loadModule(t), cli.RunFunctions()
 	count := 0
 	for c := range cli.Commands() {

@@ -37,7 +37,7 @@ type situation struct {
 // rows, subscriptions, lists, metrics and the exit code of cluster health must tell the same about every object. See
 // scriptedCluster.disagreements for the rules.
 func TestHealthViews_AgreeInEachSituation(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	for _, situations := range [][]situation{serviceSituations(), instanceSituations(), nodeSituations(), appSituations()} {
 		for _, situation := range situations {
 			t.Run(situation.name, func(t *testing.T) {

@@ -49,7 +49,7 @@ func TestMachineAdd_RefusesFirst(t *testing.T) {
 
 // The agent's advice names its own flag --id, which `machine add` does not have.
 func TestMachineAdd_AdvisesItsOwnFlagForATakenName(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const program = `#!/bin/sh
 read -r script
 printf '@muster %s\n' 'fact machine ` + runtime.GOARCH + `' 'fact systemd 252' 'fact server 192.0.2.1:9000' ready

@@ -130,7 +130,7 @@ func newestBackup(place string) string { return slices.Max(matches(place + "/_se
 func poolObjects(dir string) []string { return matches(dir + "/files-*/[0-9a-f]*") }
 
 func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
-	tier.Require(t, tier.CI, "git")
+	tier.Require(t, tier.Full, "git")
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("web", 1)
@@ -162,7 +162,7 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 }
 
 func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
-	tier.Require(t, tier.CI, "git")
+	tier.Require(t, tier.Full, "git")
 	m, place := newServerMachine(t), t.TempDir()
 	m.start()
 	m.importImage("web", 1)
@@ -178,7 +178,7 @@ func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
 }
 
 func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("v1", 1)
@@ -269,7 +269,7 @@ func (b blankMachine) editInventory(edit func(*inventory.Inventory)) {
 }
 
 func TestBackupRecover(t *testing.T) {
-	tier.Require(t, tier.CI, "git")
+	tier.Require(t, tier.Full, "git")
 	original, place := newServerMachine(t), t.TempDir()
 	stop := original.start("--allowed-hosts", "a.example,b.example", "--max-upload", "1500M", "--retain-for", "2d")
 	original.importImage("web", 1)
@@ -414,7 +414,7 @@ func (b blankMachine) hasFile(name, part string) string {
 }
 
 func TestBackupRestore_PrintsTheSettingsWithoutSecrets(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start("--backup-to", place, "--acme-directory", "https://ann:hunter2@127.0.0.1:1/")
 	m.await("a backup", func() bool { return len(matches(place+"/*.backup")) > 0 })

@@ -74,7 +74,7 @@ func advisedSubjects(t *testing.T) []string {
 // The manual and the error message advise the same rights for a reader. Those rights suffice for every command, and
 // reach no other stream of the account.
 func TestNATS_AdvisedRightsOfAReaderReachOnlyTheFeed(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	advised := advisedSubjects(t)
 	f := startNATSWithUsers(t, advised)
@@ -135,7 +135,7 @@ func TestNATS_AdvisedRightsOfAReaderReachOnlyTheFeed(t *testing.T) {
 // When a server is away for longer than the ttl, render keeps its entries, and a watch reports their expiry. A mere
 // refresh shows render that the server has returned, and is no event of the watch.
 func TestNATS_RenderKeepsTheEntriesOfAStoppedServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	f := startNATSFeed(t)
 	f.createStream()
@@ -166,7 +166,7 @@ func TestNATS_RenderKeepsTheEntriesOfAStoppedServer(t *testing.T) {
 // render keeps the last backend of a name after a failure, but drops it when its marker says that it is retired. The
 // rights of a reader suffice for that.
 func TestNATS_RenderDropsARetiredBackend(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	f := startNATSWithUsers(t, advisedSubjects(t))
 	f.flags = []string{"--nats-url", "nats://reader:pw@" + f.address}

@@ -174,7 +174,7 @@ func (f *natsFeed) watch(line string) *watchOutput {
 const renderFromNATS = "render -t TEMPLATE -o FILE"
 
 func TestNATS_CommandsNeedNoServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	f := startNATSFeed(t)
 	f.createStream()
@@ -214,7 +214,7 @@ func TestNATS_CommandsNeedNoServer(t *testing.T) {
 }
 
 func TestNATS_GuardLetsEntriesOfMusterGo(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	f := startNATSFeed(t)
 	f.createStream()
@@ -247,7 +247,7 @@ func TestNATS_GuardLetsEntriesOfMusterGo(t *testing.T) {
 }
 
 func TestNATS_WatchesOutlastTheStream(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	f := startNATSFeed(t)
 	lines, changes := f.watch("registration watch"), f.watch("registration watch --from-now -o json")

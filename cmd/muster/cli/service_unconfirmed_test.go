@@ -30,7 +30,7 @@ func serveHealthPage(t *testing.T) (port string) {
 
 // A mistyped path leaves a check OK until failAfter runs have failed. Neither --wait nor --prune may rely on that.
 func TestServiceRegister_PrunesAndSucceedsOnlyAfterAPassedRun(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	const item = "{name: api, address: 127.0.0.1, port: %s, checks: [{kind: http, path: %s, interval: 1s, failAfter: 1000}]}"

@@ -23,7 +23,7 @@ import (
 // TestMain lets the tests run this binary as the program muster.
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) != "muster" {
-		tier.Default(tier.CI, "node", "openssl")
+		tier.Default(tier.Full, "node", "openssl")
 	}
 	testscript.Main(m, map[string]func(){"muster": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "weed")
+	tier.Default(tier.Full, "weed")
 	m.Run()
 }

@@ -3,5 +3,5 @@
 # cp -a takes for the changed files.
 set -euo pipefail
 PATH=$PATH:/usr/sbin
-internal/build/setup.sh ci
+internal/build/setup.sh full
 go test ./internal/test/e2e -run='^TestBackups_VisitorsWait$' -count=1 -v -timeout=1h -idle

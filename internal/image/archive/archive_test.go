@@ -154,7 +154,7 @@ func bomb(t *testing.T, size int64) []byte {
 }
 
 func TestRefusesBombs(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	small := bomb(t, 200<<20)
 	for name, c := range map[string]struct {
 		data    []byte
@@ -318,7 +318,7 @@ func grow(t *testing.T) string {
 }
 
 func TestRoundTrip(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	root := grow(t)
 	var packed, again, canonical bytes.Buffer
 	left, err := archive.Pack(t.Context(), &packed, root)
@@ -391,7 +391,7 @@ func TestCanonical_IsTheSameHoweverItCame(t *testing.T) {
 }
 
 func TestUnpacksWhatTarMakes(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	root := grow(t)
 	holes, err := os.Create(filepath.Join(root, "holes"))
 	if err != nil {

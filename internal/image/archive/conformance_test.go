@@ -12,7 +12,7 @@ import (
 )
 
 func TestTreeConformance(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			var packed, canonical bytes.Buffer

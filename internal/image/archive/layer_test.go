@@ -47,7 +47,7 @@ func listLayer(t *testing.T, dir string) string {
 }
 
 func TestUnpackLayer(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	file, link := ocitest.File, ocitest.Symlink
 	special := func(name string, kind byte, target string) ocitest.Entry {
 		return ocitest.Entry{Header: tar.Header{Name: name, Typeflag: kind, Linkname: target, Devmajor: 8}}

@@ -22,7 +22,7 @@ func wantParts(t *testing.T, dir, when string, want int) {
 }
 
 func TestDiskReserve_IsSpentOnlyOnAFullDiskAndReturns(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 1200)
 	diskreserve.Fill(dir)
@@ -48,7 +48,7 @@ func TestDiskReserve_IsSpentOnlyOnAFullDiskAndReturns(t *testing.T) {
 }
 
 func TestDiskReserve_TakesNoMemory(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("none", dir, "tmpfs", 0, "size=2g"); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestDiskReserve_AFileOnAFullDiskIsOldOrNew(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 16)
 	path := filepath.Join(dir, "record")

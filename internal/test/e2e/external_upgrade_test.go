@@ -6,9 +6,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/tier"
 )
 
 func TestExternal_APublishedRedirectOutlastsTheUpgrade(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
 	s, data := &bareServer{t: t}, t.TempDir()
 	serve := func(program string) (stop func()) {
 		stop = s.background(exec.Command(program, "server", "--data-dir", data, "--acme-directory", "none"))

@@ -46,7 +46,7 @@ type disasterSite struct {
 }
 
 func TestFire_OneMachine(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "buildah")
+	tier.Require(t, tier.Full, tier.Root, "buildah")
 	f := newDisasterSite(t, 1)
 	f.deployShopAndBlog()
 	f.setUpDirectory()

@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{
 		Around:      runInOwnHome,
 		Ahead:       []string{"TestJourney", "TestPaths_Journey", "TestIsolation_NoMockHearsFromACopy"},

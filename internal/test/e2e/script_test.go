@@ -33,12 +33,12 @@ import (
 )
 
 func TestScripts(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Namespaces, "busybox")
+	tier.Require(t, tier.Full, tier.Namespaces, "busybox")
 	runScripts(t, "")
 }
 
 func TestScripts_WithBusybox(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Namespaces, "busybox")
+	tier.Require(t, tier.Full, tier.Namespaces, "busybox")
 	runScripts(t, "busybox")
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	os.Exit(isolate.Run(m, isolate.Options{}))
 }
 

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "nginx", "haproxy", "caddy", "traefik", tier.Browser)
+	tier.Default(tier.Full, "nginx", "haproxy", "caddy", "traefik", tier.Browser)
 	m.Run()
 }

@@ -111,7 +111,7 @@ func program(t *testing.T, name string) string {
 			return path
 		}
 	}
-	t.Fatalf("%s is not installed: run internal/build/setup.sh ci", name)
+	t.Fatalf("%s is not installed: run internal/build/setup.sh full", name)
 	return ""
 }
 

@@ -63,7 +63,7 @@ func TestLanes_ReuseOnlyWhatCannotHaveChanged(t *testing.T) {
 
 // The test of this module fails with any privilege.
 func TestLanes_DropPrivileges(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	t.Chdir(t.TempDir())
 	err := os.CopyFS(".", fstest.MapFS{
 		"go.mod": {Data: []byte("module " + module)},

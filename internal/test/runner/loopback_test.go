@@ -26,7 +26,7 @@ const networkTests = `package a
 	}`
 
 func TestLanes_OnlyLoopback(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	t.Chdir(t.TempDir())
 	err := os.CopyFS(".", fstest.MapFS{
 		"go.mod":      {Data: []byte("module " + module)},

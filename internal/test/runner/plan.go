@@ -53,8 +53,8 @@ type plan struct {
 }
 
 // newPlan leaves out the tests of higher tiers, and those whose needs the machine lacks. Above the quick tier, such a
-// lack is an error.
-func newPlan(tests []tier.Declaration, chosen tier.Tier, lacks func(tier.Need) bool) (plan, error) {
+// lack is an error. With a stage, it also leaves out all tests that are not in that stage.
+func newPlan(tests []tier.Declaration, chosen tier.Tier, stage string, lacks func(tier.Need) bool) (plan, error) {
 	p := plan{
 		privileged: map[tier.Test]bool{},
 		downloads:  map[tier.Test]bool{},
@@ -63,6 +63,10 @@ func newPlan(tests []tier.Declaration, chosen tier.Tier, lacks func(tier.Need) b
 	unmet := map[string]bool{}
 	for _, t := range tests {
 		p.all = append(p.all, t.Test)
+		if stage != "" && stageOf(t) != stage {
+			p.leftOut["outside of the stage "+stage]++
+			continue
+		}
 		why := t.Obstacle(chosen, lacks)
 		if why == "" {
 			p.run = append(p.run, t.Test)

@@ -18,12 +18,12 @@ func TestPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	nothing := func(tier.Need) bool { return false }
-	if p, err := newPlan(tests, tier.All, nothing); err != nil || len(p.run) != len(tests) {
+	if p, err := newPlan(tests, tier.All, "", nothing); err != nil || len(p.run) != len(tests) {
 		t.Errorf("no tier runs %v", p.leftOut)
 	}
 	readme := tier.Test{Package: "internal/test/readme", Name: "TestManual_README"}
 	journey := tier.Test{Package: e2e, Name: "TestJourney"}
-	if p, _ := newPlan(tests, tier.Quick, nothing); !p.privileged[readme] || slices.Contains(p.run, journey) {
+	if p, _ := newPlan(tests, tier.Quick, "", nothing); !p.privileged[readme] || slices.Contains(p.run, journey) {
 		t.Errorf("the quick tier leaves out %v", p.leftOut)
 	}
 	for name, m := range map[string]tier.Machine{
@@ -31,19 +31,50 @@ func TestPlan(t *testing.T) {
 		"root in a container": {Isolation: isolate.None, HasCgroups: true},
 		"read-only cgroups":   {Isolation: isolate.Privileged},
 	} {
-		if p, err := newPlan(tests, tier.Quick, m.Lacks); err != nil || slices.Contains(p.run, readme) {
+		if p, err := newPlan(tests, tier.Quick, "", m.Lacks); err != nil || slices.Contains(p.run, readme) {
 			t.Errorf("%s: it leaves out %v: %v", name, p.leftOut, err)
 		}
 	}
 	for _, missing := range []tier.Need{tier.Root, "restic", "traefik"} {
-		_, err := newPlan(tests, tier.CI, func(need tier.Need) bool { return need == missing })
+		_, err := newPlan(tests, tier.Full, "", func(need tier.Need) bool { return need == missing })
 		if err == nil || !strings.Contains(err.Error(), "in need of "+string(missing)) {
-			t.Errorf("CI without %s: %v", missing, err)
+			t.Errorf("the full tier without %s: %v", missing, err)
 		}
 	}
 	for pkg, want := range map[string]bool{e2e: true, driver: true, "internal/test/deptest": true, "server/registry": false} {
 		if external[pkg] != want {
 			t.Errorf("%s starts other programs: %t", pkg, external[pkg])
+		}
+	}
+}
+
+// .ci/run and the stages of .ci/full together run the full tier, and each test only once.
+func TestPlan_TheGateAndTheStagesLeaveNoTestOut(t *testing.T) {
+	t.Chdir("../../..")
+	tests, _, err := findTests()
+	if err != nil {
+		t.Fatal(err)
+	}
+	lacksNothing := func(tier.Need) bool { return false }
+	runs := map[tier.Test]int{}
+	count := func(chosen tier.Tier, stage string) {
+		p, err := newPlan(tests, chosen, stage, lacksNothing)
+		if err != nil || len(p.run) == 0 {
+			t.Fatalf("%s %s has %d tests: %v", chosen, stage, len(p.run), err)
+		}
+		for _, one := range p.run {
+			runs[one]++
+		}
+	}
+
+	count(tier.Gate, "")
+	for _, stage := range stages {
+		count(tier.Full, stage)
+	}
+
+	for _, one := range tests {
+		if one.Tier <= tier.Full && runs[one.Test] != 1 {
+			t.Errorf("%s runs %d times, want once", one.Test, runs[one.Test])
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	flag.Bool(flagLog, false, "print the log of each seed, with the logs of servers and agents")
 	flag.Bool(flagStrict, false, "fail for known failures too")
 	flag.Duration(flagShrink, 30*time.Second, "the time to spend on shrinking a script that fails")
-	tier.Default(tier.CI)
+	tier.Default(tier.Full)
 	goleak.VerifyTestMain(m)
 }
 
@@ -56,6 +56,7 @@ func scenarioSeeds() []int { return seeds(load.Size(2, 8)) }
 
 // TestSimulation plays the low seeds, or what the flags select.
 func TestSimulation(t *testing.T) {
+	tier.Require(t, tier.Gate)
 	if text := flagged[string](flagSteps); text != "" {
 		steps, err := script.Parse(text)
 		if err != nil {

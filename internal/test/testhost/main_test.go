@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, tier.Root)
+	tier.Default(tier.Full, tier.Root)
 	m.Run()
 }

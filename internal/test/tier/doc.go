@@ -1,7 +1,7 @@
 // Package tier lets a test state when it runs, and what it needs from the machine:
 //
 //	func TestSpellings_Nginx(t *testing.T) {
-//		tier.Require(t, tier.CI, "nginx")
+//		tier.Require(t, tier.Full, "nginx")
 //
 // A test without that call is in the quick tier and needs nothing, unless the TestMain of its package calls [Default].
 //

@@ -10,7 +10,7 @@ import (
 )
 
 func TestTreeConformance(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	xfs := t.TempDir()
 	smalldisk.MountXFS(t, xfs)
 	updateTwice := func(c *reflink.Copy) error { // as a backup does: before the pause, and in it

@@ -14,7 +14,7 @@ import (
 )
 
 func TestTreeConformance_Directory(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			d, err := upload.Scan(from)
@@ -46,7 +46,7 @@ func TestTreeConformance_Directory(t *testing.T) {
 }
 
 func TestTreeConformance_Mount(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			m, err := upload.ScanMount(from)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTreeConformance_KeptFiles(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			r := volumedir.Refill{Path: from, Job: "1", Kept: to, Scratch: to + ".part"}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTreeConformance(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	treetest.Run(t, treetest.Copier{
 		Copy: func(t *testing.T, from, to string) error {
 			var packed bytes.Buffer
@@ -31,7 +31,7 @@ func TestTreeConformance(t *testing.T) {
 
 // The upper directory of a real overlayfs hides the same files after its copy, also by way of GNU tar.
 func TestTreeConformance_DeletedFilesStayDeleted(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "mkfs.xfs")
+	tier.Require(t, tier.Full, tier.Root, "mkfs.xfs")
 	dir := t.TempDir()
 	smalldisk.Mount(t, dir, 32)
 	inOverlay := func(upper, script string) string {

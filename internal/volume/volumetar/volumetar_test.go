@@ -44,7 +44,7 @@ func pack(t *testing.T, dir string, to io.Writer) volumetar.Summary {
 }
 
 func TestCopy_AgreesWithGNUTar(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	from := t.TempDir()
 	sh(t, from, `mkdir d; echo a >d/a; ln d/a same; ln -s ../../out link; mkfifo pipe; echo b >$(printf 'b\377')
 		truncate -s 8M holes; [ $(id -u) != 0 ] || chown -h 70:71 . d/a link; chmod 4750 d/a; chmod 2750 .; touch -d @7 d`)

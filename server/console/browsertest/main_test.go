@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, tier.Browser)
+	tier.Default(tier.Full, tier.Browser)
 	m.Run()
 }

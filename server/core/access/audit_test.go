@@ -290,7 +290,7 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 
 // With KeepAudit of 24 hours, the server deletes an entry that is 25 hours old, and keeps one that is 13 hours old.
 func TestAudit_IsKeptByAge(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

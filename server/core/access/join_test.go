@@ -387,7 +387,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 // After the record of a pruned node was deleted, its name stays taken, because the node still has its key. Forgetting
 // the name revokes that key and frees the name.
 func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

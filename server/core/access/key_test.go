@@ -318,7 +318,7 @@ func TestKey_Expires(t *testing.T) {
 // An agent's key is checked only when its socket opens, so a heartbeat three hours later must itself count as the last
 // use of that key.
 func TestKey_AHeartbeatIsAUse(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.InVirtualTime(t, func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		k, text := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "agents", Role: model.Admin})
@@ -337,7 +337,7 @@ func TestKey_AHeartbeatIsAUse(t *testing.T) {
 // If a key is used every minute, the server writes its last use once an hour and without a commit. The server writes
 // nothing while the key is unused.
 func TestKey_LastUsedToTheHour(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, l *fixture.CountingStore) {
 		k, text := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
@@ -453,7 +453,7 @@ func value(at *time.Time) string {
 // Revoked and expired keys, and expired join tokens, are kept for as long as the audit log, and are then deleted. A
 // valid key stays.
 func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

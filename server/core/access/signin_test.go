@@ -101,7 +101,7 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 // A key can have 100 sessions, and a further sign-in gets LIMIT until some have expired. Other keys are not affected,
 // and expired sessions later leave the list of keys.
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		_, holder := createKey(t, w, "carol", model.Viewer)

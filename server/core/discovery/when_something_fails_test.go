@@ -15,7 +15,7 @@ import (
 
 // The domain of an instance leads to the instance itself, whatever the checks of its services say.
 func TestWhenSomethingFails_AnInstanceWithAFailingServiceKeepsItsDomain(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	memoryOfOneNodeMB := []int{4096}
 	fixture.WithCluster(t, memoryOfOneNodeMB, func(t *testing.T, cluster *fixture.Cluster) {
@@ -43,7 +43,7 @@ func TestWhenSomethingFails_AnInstanceWithAFailingServiceKeepsItsDomain(t *testi
 
 // A service in an instance has no previous release. If it cannot start, it stays FAILED and out of the feed.
 func TestWhenSomethingFails_AServiceThatCannotStartIsNotRolledBack(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		host := fixture.NewHost(t, fixture.Setup{})
@@ -68,7 +68,7 @@ func TestWhenSomethingFails_AServiceThatCannotStartIsNotRolledBack(t *testing.T)
 
 // An error is an answer, so it is no sign that the server is cut off: even the last service of a name leaves the feed.
 func TestWhenSomethingFails_ExternalServicesThatAnswerWithErrorsLeaveTheFeed(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	const works, fails = "HTTP/1.0 200 OK\r\n\r\n", "HTTP/1.0 500 Internal Server Error\r\n\r\n"
 	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// The service db runs on the simulated hosts 1 to 3, each with an HTTP check every 10 s.
@@ -93,7 +93,7 @@ func TestWhenSomethingFails_ExternalServicesThatAnswerWithErrorsLeaveTheFeed(t *
 
 // A crashed program refuses connections, which its next check notices. The service stays registered.
 func TestWhenSomethingFails_ACrashedExternalServiceLeavesTheFeedUntilItListens(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.
@@ -111,7 +111,7 @@ func TestWhenSomethingFails_ACrashedExternalServiceLeavesTheFeedUntilItListens(t
 // A lease is an external service that reports its own health, and has RemoveAfter. If its program crashes, it leaves
 // the feed when its TTL expires, and is removed RemoveAfter later.
 func TestWhenSomethingFails_ACrashedLeaseIsRemoved(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	fixture.WithExternals(t, func(t *testing.T, site *fixture.ExternalSite) {
 		const wantNoError = ""
 		input := fixture.Lease(1)                                                 // on the simulated host 1
@@ -130,7 +130,7 @@ func TestWhenSomethingFails_ACrashedLeaseIsRemoved(t *testing.T) {
 
 // The server checks an external service itself, so the node under which the service is listed doesn't matter.
 func TestWhenSomethingFails_AnExternalServiceOutlastsItsNode(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	fixture.WithExternals(t, func(t *testing.T, site *fixture.ExternalSite) {
 		const cpus, memoryMB = 4, 4096
 		node := site.Join(t, "n1", cpus, memoryMB) // it never sends a heartbeat
@@ -148,7 +148,7 @@ func TestWhenSomethingFails_AnExternalServiceOutlastsItsNode(t *testing.T) {
 // A machine that reboots answers nothing. Its service leaves the feed after the next check has timed out. If most
 // machines are silent together, the server may be cut off, and keeps their entries as STALE.
 func TestWhenSomethingFails_ASilentExternalServiceLeavesTheFeedUnlessMostAreSilent(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.
@@ -168,7 +168,7 @@ func TestWhenSomethingFails_ASilentExternalServiceLeavesTheFeedUnlessMostAreSile
 
 // Only the server checks external services. One that fails in its absence keeps its entry until the next check.
 func TestWhenSomethingFails_ExternalServicesKeepTheirHealthWithoutTheServer(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	fixture.WithExternals(t, func(_ *testing.T, site *fixture.ExternalSite) {
 		// Database(n) is the service db on the simulated host n, with a TCP check every 10 s. WantFeed waits for the
 		// given time, and then expects the entries of those hosts.

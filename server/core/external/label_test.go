@@ -97,7 +97,7 @@ func TestLabels_LeaveTheChecksAlone(t *testing.T) {
 
 // Labels share the 32 MiB of annotations. A removed service frees its part, and keeps only its short labels.
 func TestLabels_CountTowardsTheLimitOfAnnotations(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)

@@ -52,7 +52,7 @@ func annotationsOf32KiB() model.Map {
 // The annotations of all services and manual entries may take 32 MiB together. At that limit, the server refuses only
 // what would add to them. It also knows the sum after a restart.
 func TestExternal_LimitsTheAnnotationsOfAllEntries(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const serviceCount, entriesPerService = 128, 8 // 128 × 8 × 32 KiB = 32 MiB

@@ -40,7 +40,7 @@ func wantNodes(w *fixture.HeartbeatCluster, when string, want ...model.NodeStatu
 // Partition protection holds if more than half of the nodes, and at least two, go silent together. A silent node is
 // then UNHEALTHY but is not pruned, as it otherwise is within six minutes.
 func TestBrake(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		nodes, silent  int
@@ -110,7 +110,7 @@ func TestBrake_EndsWhenTheyReturn(t *testing.T) {
 // If three of five nodes stay silent, partition protection ends after 30 minutes, and they are pruned five minutes
 // later. A later silent node is pruned as usual.
 func TestBrake_ARealLossIsPrunedWithinItsBound(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const nodes = 5
 	fixture.WithHeartbeats(t, nodes, func(w *fixture.HeartbeatCluster) {
@@ -309,7 +309,7 @@ func TestLiveness_Evidence(t *testing.T) {
 // A pruned node returns with its uid and its cordon, but a removed one returns only after it was forgotten. Once its
 // record is deleted, after three days, the machine gets a new uid.
 func TestNode_TombstoneAndForget(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.InVirtualTimeWith(t, fixture.ForDays(core.Options{}), func(t *testing.T, w *fixture.Server, _ *fixture.CountingStore) {
 		n := joinNode(t, w, "n1")

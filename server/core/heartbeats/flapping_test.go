@@ -14,7 +14,7 @@ import (
 // A service that fails every other second is published at most five times, and then stays out of the feed with a
 // condition that says so. After minutes of good health, the entry returns and the condition ends.
 func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture.Feed{}

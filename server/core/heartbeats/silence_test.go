@@ -15,7 +15,7 @@ import (
 // If each run of the server is shorter than its start-up grace, a dead node still becomes UNHEALTHY, and is not pruned.
 // Nodes that send a heartbeat in every second run stay HEALTHY.
 func TestLiveness_RestartsDoNotHideADeadNode(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		away, run time.Duration

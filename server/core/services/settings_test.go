@@ -96,7 +96,7 @@ func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 // registration with Replace. The setting survives an update that doesn't name it, and a restart of the server. An
 // update or a replacement with the plain input, which lacks the setting's value, takes it away again.
 func TestRegistrationSettings_ArriveOnEachPath(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	ttlCheck := []model.Check{{Name: "alive", Kind: model.TTLCheck}}
 	for _, setting := range registrationSettings() {

@@ -42,7 +42,7 @@ func TestSeverity_AFailureAndItsRecoveryAreTwoEvents(t *testing.T) {
 // Whatever happens to a service, its last event has the severity that the query returns. That holds for a subscriber
 // who has followed all along, for a new one, and for one who resumes from an old cursor.
 func TestSeverity_SubscribersAgreeWithTheQuery(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

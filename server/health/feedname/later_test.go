@@ -40,7 +40,7 @@ func wantFilledFor(s *healthtest.ExternalSite, span time.Duration, entries int) 
 // A service that answers for a minute during a cut-off stays in the feed when it goes silent again, even after a server
 // restart, but not once the cut-off is over.
 func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		others := addOthers(s, 10*time.Second, 2, 3, 4, 5)
 		time.Sleep(7 * time.Second)

@@ -17,7 +17,7 @@ import (
 // length between them. The test notes the true status of both for each second. In the end, the totals, the days and the
 // outages that the server reports must match those notes exactly.
 func TestUptime_AHundredDays(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	withCluster(t, func(t *testing.T, cluster *testCluster) {
 		const replicas = 1
 		cluster.Runs(fixture.WebApp(replicas)) // deploys web, and waits until it runs

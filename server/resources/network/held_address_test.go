@@ -80,7 +80,7 @@ func runBriefly(f *fixture.Cluster, t *testing.T, in model.DeployAppInput) (stri
 // A released address goes to no other app until the node has confirmed the directory without it, even after a server
 // restart.
 func TestAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for _, retention := range []time.Duration{time.Hour, time.Second} {
 		fixture.WithShortRetention(t, retention, func(t *testing.T, f *fixture.Cluster, restart func()) {
@@ -166,7 +166,7 @@ func TestAddresses_AreNotUsedUpByALostNode(t *testing.T) {
 // An app that waits for an address gets that of a removed app only after the node has confirmed the directory without
 // it.
 func TestAppAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.WithShortRetention(t, time.Hour, func(t *testing.T, f *fixture.Cluster, _ func()) {
 		n := addWith(f, model.FeatureDirectoryReports)

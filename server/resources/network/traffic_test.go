@@ -107,7 +107,7 @@ func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
 // When app addresses run out, an app gets a warning and later a released address, and a new node may take the whole
 // block.
 func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := fixture.Setup{Dir: t.TempDir(), Opts: registry.Options{

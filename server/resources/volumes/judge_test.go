@@ -169,7 +169,7 @@ func TestJudge_ARefusalNamesOnlyWhatTheKeyMaySee(t *testing.T) {
 
 // A rollback that would leave the current volume for the previous one is refused until that is acknowledged.
 func TestJudge_ARollbackToOlderDataIsARisk(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, upgraded := range map[string]string{"another volume": "db @pg17", "a renamed service": "postgres @pg17"} {
 		t.Run(name, func(t *testing.T) {

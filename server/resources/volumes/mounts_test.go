@@ -30,7 +30,7 @@ func appWithMounts(text string) model.DeployAppInput {
 // With subpaths and mounted files, a plan says which volumes are kept, shared, hidden or left behind, and refuses
 // invalid paths.
 func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"two paths":            {"db plain v:/a", "db plain v:/a v:/b", "v:/a KEPT, v:/b KEPT"},
@@ -64,7 +64,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 
 // A mounted file stays in use until its release drops out of the kept releases.
 func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 		var kept []string

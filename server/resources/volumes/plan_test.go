@@ -14,7 +14,7 @@ import (
 // A plan says what happens to the volume at each path, and the deployment does the same or refuses with the plan's
 // risks.
 func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"new":                {"other plain", "db data v:/v", "v:/v NEW, db-1-data:/data NEW"},
@@ -181,7 +181,7 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 
 // If an app asks for another project's volume, the refusal advises how to use a volume of the app's own.
 func TestRefusal_OfAnotherProjectsVolumeNamesTheAppsOwn(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	for name, c := range map[string]struct{ before, more, want string }{
 		"of its image": {"b/db data", "", "--volume b.db-1-data:/data"},

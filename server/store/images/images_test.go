@@ -188,7 +188,7 @@ type broken struct{ err error }
 func (b broken) Read([]byte) (int, error) { return 0, b.err }
 
 func TestStore_AFullDiskLeavesNothing(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := t.TempDir()
 	if err := unix.Mount("muster-test", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatalf("mount a small disk: %v; run this test as root", err)

@@ -39,7 +39,7 @@ func mountSmallDisk(t *testing.T, inodes, files int) string {
 }
 
 func TestDiskReserve_LocalCopiesLeaveInodes(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	for name, c := range map[string]struct {
 		inodes, files int
 		isHeld        bool
@@ -64,7 +64,7 @@ func TestDiskReserve_LocalCopiesLeaveInodes(t *testing.T) {
 }
 
 func TestDiskReserve_CopiesEndWhenInodesRunLow(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	dir := mountSmallDisk(t, 1000, 990)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -81,7 +81,7 @@ func TestDiskReserve_CopiesEndWhenInodesRunLow(t *testing.T) {
 }
 
 func TestDiskReserve_TransfersLeaveInodes(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	const files = 600
 	from := mountSmallDisk(t, 0, files) + "/mail"
 	for name, transfer := range map[string]func(to string) error{

@@ -42,7 +42,7 @@ func (n *node) wantMessage(part string) {
 }
 
 func TestResolve_TakesNoFileOfAnEarlierImageForData(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	for name, c := range map[string]struct{ seeded, script, want string }{
 		"in the owner's volume": {"rows", writtenToAdded, "shop.app-1-data:/data MOUNT_HIDDEN"},
 		"in the added volume":   {addedVolume, writtenToRows, "rows:/data"},
@@ -95,7 +95,7 @@ func TestResolve_ReportsNoCoveredFileOfAnEarlierImage(t *testing.T) {
 }
 
 func TestResolve_ReportsNoCoveredFileThatAnOlderAgentHasSeeded(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	n := newNode(t, linked+"mkdir -p data/files/up; : >data/files/up/README", "data:/data", "up:/app/data/files/up")
 	n.check(mounts.RecordOlder(n.machine.State, nil, nil))
 	n.seed("data", "files/up/README")
@@ -139,7 +139,7 @@ func TestResolve_LeavesThePositionOfAKeptVolume(t *testing.T) {
 }
 
 func TestResolve_RunsATestRestoreOnTheVolumeOfItsApp(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	const first, second = "muster-ac73e7-job-3-1", "muster-ac73e7-job-3-2"
 	for name, c := range map[string]struct{ position, script, want string }{
 		"the owner's":            {"back", "", first + ":/data"},

@@ -89,7 +89,7 @@ func TestResolve_LeavesOutTheMountsInAHiddenOne(t *testing.T) {
 }
 
 func TestResolve_AHiddenMountStaysOutOnAnotherNode(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	first := newNode(t, site+"echo mine >$V/www/up/b", "www:/www", "up:/app/up")
 	first.upgrade()
 	moved := newNode(t, site+"rm -r $V/www; cp -a "+first.machine.State+"/volumes/www $V/", "www:/www", "up:/app/up")

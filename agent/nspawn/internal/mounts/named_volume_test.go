@@ -32,7 +32,7 @@ func (n *node) wantMarked(volume string, want bool) {
 }
 
 func TestResolve_NamedVolumeIsMountedInsideAnotherAlthoughItWasAdded(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	n := newNode(t, "true")
 	n.becomeReplica("db", "shop.db-1-data:/data")
 	n.want("shop.db-1-data:/data")
@@ -48,7 +48,7 @@ func TestResolve_NamedVolumeIsMountedInsideAnotherAlthoughItWasAdded(t *testing.
 
 // Release 0.10.0 has left such a volume out, so the app's latest data is in the outer mount.
 func TestResolve_NamedVolumeStaysOutIfAnOlderAgentHasHiddenIt(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	n := newNode(t, "true")
 	n.becomeReplica("db", "all:/srv", "shop.db-1-srv-db:/srv/db")
 	n.record.ImageVolumes = []string{"/srv/db"}
@@ -72,7 +72,7 @@ func TestResolve_ReportsAMountThatCoversItsOwnLink(t *testing.T) {
 }
 
 func TestResolve_MarksNoVolumeOfAnotherService(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	for name, c := range map[string]struct {
 		volume  string
 		prepare func(n *node)
@@ -110,7 +110,7 @@ func TestResolve_MarksNoVolumeOfAnotherService(t *testing.T) {
 }
 
 func TestResolve_MarksTheVolumeOfAnEarlierImage(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	for name, runEarlierImage := range map[string]func(n *node){
 		"under this agent": func(n *node) { n.want("shop.redis-1-data:/data") },
 		"under release 0.10.0": func(n *node) {

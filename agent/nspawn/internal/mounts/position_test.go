@@ -101,7 +101,7 @@ func (l *life) play(step string) {
 }
 
 func TestResolve_KeepsAnAppOnItsDataThroughItsLife(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	const (
 		onAdded  = "write:added upgrade:link1 "
 		both     = "write:rows write:added "

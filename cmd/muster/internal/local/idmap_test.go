@@ -22,7 +22,7 @@ const nobody = 65534
 // TestServers_OfADynamicUser finds a server whose files belong to nobody, and to the server in its own mounts: this is
 // how systemd 257 runs a unit with DynamicUser=. Only root can do that, and only root finds such a server.
 func TestServers_OfADynamicUser(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root)
+	tier.Require(t, tier.Full, tier.Root)
 	if os.Geteuid() != 0 {
 		t.Fatal("this test mounts file systems: run it as root")
 	}

@@ -98,7 +98,7 @@ func TestWithdraw_LeavesTheAnnouncementOfASuccessor(t *testing.T) {
 // TestServers_BelieveOnlyWhoLivesAndMay changes what was announced in each way that
 // must end it. The case that changes nothing is the control.
 func TestServers_BelieveOnlyWhoLivesAndMay(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	rewrite := func(change func(*local.Server)) func(*testing.T, string, string) {
 		return func(t *testing.T, path, _ string) {
 			t.Helper()
@@ -253,7 +253,7 @@ func TestAnnounce_LeavesTheLivingOfAnotherNetwork(t *testing.T) {
 }
 
 func TestHome(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot)
+	tier.Require(t, tier.Full, tier.ContainerRoot)
 	own, root := t.TempDir(), os.Geteuid() == 0
 	if root { // only root can change a directory's owner
 		gone := filepath.Join(own, "gone")

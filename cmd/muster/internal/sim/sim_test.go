@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "git")
+	tier.Default(tier.Full, "git")
 	goleak.VerifyTestMain(m)
 }
 

@@ -79,7 +79,7 @@ func (c *cluster) checkCosts(builder, exports string, calls func() string, chang
 }
 
 func TestBuild_SendsOnlyWhatTheServerLacks(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "buildah")
+	tier.Require(t, tier.Full, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	buildah, err := exec.LookPath("buildah")

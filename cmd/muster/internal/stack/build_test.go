@@ -16,7 +16,7 @@ func (c *cluster) useOwnStorage() {
 }
 
 func TestBuild_GetsItsOwnArgumentsFromTheCache(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "buildah")
+	tier.Require(t, tier.Full, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:
@@ -68,7 +68,7 @@ func TestDockerBuild_IsNotDeployedAgainAfterItsRejection(t *testing.T) {
 }
 
 func TestBuild_WithBuildah(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "buildah")
+	tier.Require(t, tier.Full, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:

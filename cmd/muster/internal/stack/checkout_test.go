@@ -42,7 +42,7 @@ func (c *cluster) sh(script string) {
 }
 
 func TestUp_FromASecondCheckout(t *testing.T) {
-	tier.Require(t, tier.CI, tier.ContainerRoot, "git")
+	tier.Require(t, tier.Full, tier.ContainerRoot, "git")
 	c := newCluster(t, 1)
 	c.enter("shop", repository)
 	c.sh(`git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one

@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "git")
+	tier.Default(tier.Full, "git")
 	m.Run()
 }

@@ -25,7 +25,7 @@ func (w *watchedOutput) Write(p []byte) (int, error) {
 }
 
 func TestBuild_OfAnotherCheckoutIsNotDeployed(t *testing.T) {
-	tier.Require(t, tier.CI, tier.Root, "buildah")
+	tier.Require(t, tier.Full, tier.Root, "buildah")
 	c := newCluster(t, 1)
 	c.useOwnStorage()
 	c.enter("shop", `services:

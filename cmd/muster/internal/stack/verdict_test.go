@@ -176,7 +176,7 @@ func (c *cluster) checkKeepsMigration(project string, lines ...string) {
 }
 
 func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	shared := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
 	var rows sync.WaitGroup // they mostly wait, and t.Parallel would run only one for each core
 	for k, s := range siteShapes() {
@@ -188,7 +188,7 @@ func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {
 }
 
 func TestVerdict_AFirstStartGetsItsDeadline(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	c := newCluster(t, 1)
 	c.enter("shop", `services: {web: {image: minimal, command: serve,
   x-muster: {stable_for: 0s, hosts: [{host: a.localhost, port: 1}]}}}`)

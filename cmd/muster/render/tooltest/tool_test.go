@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI, "nginx", "haproxy", "promtool")
+	tier.Default(tier.Full, "nginx", "haproxy", "promtool")
 	goleak.VerifyTestMain(m)
 }
 

@@ -12,4 +12,4 @@ func TestHasIt(t *testing.T) { tier.Require(t, tier.Quick, "sh") }
 
 func TestLacksIt(t *testing.T) { tier.Require(t, tier.Quick, "sh", "no-such-program") }
 
-func TestLong(t *testing.T) { tier.Require(t, tier.CI) }
+func TestLong(t *testing.T) { tier.Require(t, tier.Full) }

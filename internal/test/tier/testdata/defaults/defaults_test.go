@@ -7,7 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.Default(tier.CI)
+	tier.Default(tier.Full)
 	m.Run()
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -165,10 +166,12 @@ func TestExamples_RemoveANodeThatIsInUse(t *testing.T) {
 // cluster runs a server and a node whose instances exist in memory only, and returns the server's URL.
 func cluster(t *testing.T) string {
 	t.Helper()
-	s, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir: t.TempDir(), Listen: "127.0.0.1:0", Keyless: true, Logger: slog.New(slog.DiscardHandler),
 		Feed: server.FeedOptions{Publish: "noop"},
-	})
+	}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

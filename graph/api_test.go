@@ -18,6 +18,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/sqlitetest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -55,6 +56,8 @@ func newAPIWith(t testing.TB, options apiOptions) *api {
 	noError(t, err)
 	hub := watch.New(database, watch.Options{})
 	a := &api{store: database, caller: model.Local()}
+	var rules registry.Options
+	silence.Ignore(&rules.Liveness.UnhealthyAfter, &rules.Liveness.PruneAfter)
 	a.registry, err = registry.Open(t.Context(), registry.Deps{
 		Store:           database,
 		History:         database,
@@ -63,7 +66,7 @@ func newAPIWith(t testing.TB, options apiOptions) *api {
 		Logger:          slog.New(slog.DiscardHandler),
 		HasVolumeTarget: true,
 		NewChecker:      externalcheck.New,
-	}, registry.Options{})
+	}, rules)
 	noError(t, err)
 	a.registry.Heartbeats.Listening()
 	ctx, stopRegistry := context.WithCancel(context.Background())

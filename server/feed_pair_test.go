@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/model"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
@@ -31,10 +32,12 @@ func sharedNATS(t *testing.T) (url string) {
 // sharing runs a server that publishes there.
 func sharing(t *testing.T, url string) (c *client.Client, uid string, stop func()) {
 	t.Helper()
-	s, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir: t.TempDir(), Listen: "127.0.0.1:0", Keyless: true, Logger: slog.New(slog.DiscardHandler),
 		Feed: server.FeedOptions{Publish: "jetstream", URL: url},
-	})
+	}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

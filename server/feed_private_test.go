@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -16,13 +17,15 @@ import (
 // openWithoutNATSAddress opens a server with the default settings of the feed, with which no other program reaches it.
 func openWithoutNATSAddress(t *testing.T, dir string) *server.Server {
 	t.Helper()
-	s, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir: dir,
 		Listen:  "127.0.0.1:0",
 		Keyless: true,
 		Logger:  slog.New(slog.DiscardHandler),
 		Feed:    server.FeedOptions{Publish: "jetstream"},
-	})
+	}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/internal/text/textfile/texttest"
 	"github.com/muster-cloud/muster/model"
@@ -28,10 +29,12 @@ func openWithFeed(t *testing.T, dir string) (*server.Server, string) {
 	if err := os.WriteFile(token, texttest.Windows("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir: dir, Listen: "127.0.0.1:0", Keyless: true, Logger: slog.New(slog.DiscardHandler),
 		Feed: server.FeedOptions{Publish: "jetstream", Listen: address, TokenFile: token},
-	})
+	}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -74,6 +75,7 @@ func (c *several) options(name string) server.Options {
 	if c.edit != nil {
 		c.edit(&o)
 	}
+	silence.Ignore(&o.UnhealthyAfter, &o.PruneAfter)
 	return o
 }
 

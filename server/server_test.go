@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/internal/test/tmpfs"
 	"github.com/muster-cloud/muster/model"
@@ -40,6 +41,7 @@ func open(t *testing.T, o server.Options) *server.Server {
 		o.Listen, o.Keyless = "127.0.0.1:0", true
 	}
 	o.Logger = slog.New(slog.DiscardHandler)
+	silence.Ignore(&o.UnhealthyAfter, &o.PruneAfter)
 	s, err := server.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ import (
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/auth"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/text/textfile/texttest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -56,6 +57,7 @@ func newSecured(t *testing.T, o server.Options) *secured {
 	}
 	s.ahead.Store(int64(ahead))
 	o.Now = func() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) }
+	silence.Ignore(&o.UnhealthyAfter, &o.PruneAfter)
 	var err error
 	if s.Server, err = server.Open(t.Context(), o); err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/ssetest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -45,6 +46,7 @@ type scriptedCluster struct {
 func startScriptedCluster(t *testing.T, options server.Options) *scriptedCluster {
 	options.DataDir, options.Listen, options.Keyless = t.TempDir(), "127.0.0.1:0", true
 	options.Logger = slog.New(slog.DiscardHandler)
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
 	opened, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/server"
@@ -41,6 +42,7 @@ func startMonitorWith(t *testing.T, change func(*server.Options)) *monitor {
 		DefaultRegistry: "none",
 	}
 	change(&options)
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
 	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +121,7 @@ func listenLocally(t *testing.T) string {
 }
 
 func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, "service register api http://127.0.0.1:"+listenLocally(t)+"/health --check body=fine", "not published")
@@ -149,7 +151,7 @@ func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
 }
 
 func TestServiceCheck_TakesAnyExitCode(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran,interval=25h")
@@ -165,7 +167,7 @@ func TestServiceCheck_TakesAnyExitCode(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	const job = "{name: backup, address: 127.0.0.%d, checks: [&nightly {kind: ttl, interval: 25h}]}"
@@ -187,7 +189,7 @@ func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesAPublishedServiceOnlyForASuccessor(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	const checked = "{name: db, address: 127.0.0.1, port: %s, checks: [{kind: tcp}]}"
@@ -213,7 +215,7 @@ func backend(host, port int, cluster string) string {
 const pruneAtOnce = " --prune --wait --wait-timeout 1ms"
 
 func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	staging := backend(9, 80, "staging")
@@ -237,7 +239,7 @@ func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
 
 // Load balancers read NATS, so they don't know a successor that the server cannot publish there.
 func TestServiceRegister_PrunesNothingWhileNATSIsUnreachable(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	refusesConnections := httptest.NewServer(nil)
 	refusesConnections.Close()
@@ -252,7 +254,7 @@ func TestServiceRegister_PrunesNothingWhileNATSIsUnreachable(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	jobAt := func(host int) string {
@@ -271,7 +273,7 @@ func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
 }
 
 func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	m := startMonitor(t)
 	m.muster(exit.OK, m.applying(backend(1, 80, "main"), backend(2, 80, "main")))
@@ -308,7 +310,7 @@ func (m *monitor) interrupted(operation string, nth int32, act func()) *monitor 
 }
 
 func TestServiceRegister_PrunesNothingThatAnotherCommandApplies(t *testing.T) {
-	tier.Require(t, tier.CI)
+	tier.Require(t, tier.Full)
 	t.Parallel()
 	const stopped = "another command has just moved or removed"
 	for name, c := range map[string]struct {

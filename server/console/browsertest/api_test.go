@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -54,6 +55,7 @@ func serve(t *testing.T, o server.Options) *site {
 	s.agentPort = agent.Listener.Addr().(*net.TCPAddr).Port
 	o.DataDir, o.Listen = s.dir, "127.0.0.1:0"
 	o.Logger = slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	silence.Ignore(&o.UnhealthyAfter, &o.PruneAfter)
 	running, err := server.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

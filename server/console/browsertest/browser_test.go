@@ -211,7 +211,7 @@ func screenshot(t *testing.T, ctx context.Context, name string) {
 const execute = `button.graphiql-execute-button-primary`
 
 func TestConsole_InChromium(t *testing.T) {
-	site := serve(t, server.Options{Keyless: true, UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour})
+	site := serve(t, server.Options{Keyless: true})
 	relay := newRebinder(t, site.addr)
 	site.register("", "rack1-a")
 	ctx, journal := open(t)

@@ -3,7 +3,6 @@ package browsertest_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -15,7 +14,7 @@ import (
 
 func TestPlayground_ListsEvents(t *testing.T) {
 	const events = ".muster-events"
-	site := serve(t, server.Options{Keyless: true, UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour})
+	site := serve(t, server.Options{Keyless: true})
 	site.register("", "present-a")
 	site.register("", "present-b")
 	relay := newRebinder(t, site.addr)

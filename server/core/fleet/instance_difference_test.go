@@ -92,7 +92,7 @@ func fieldsOf(differences []model.FieldChange) string {
 // Each setting is reported if an existing instance lacks it, and is not reported for the instance that it has created.
 func TestIfMissing_ComparesEachSettingOfALaunch(t *testing.T) {
 	t.Parallel()
-	server := fixture.Open(t, fixture.Setup{Opts: fixture.WithoutSilence()})
+	server := fixture.Open(t, fixture.Setup{})
 	for _, id := range []string{"n1", "n2"} {
 		joinCapableNode(t, server, id)
 	}

@@ -27,7 +27,7 @@ func fieldsOfDifferences(differences []model.FieldChange) string {
 func TestIfMissing_ComparesEachSettingOfADeployment(t *testing.T) {
 	t.Parallel()
 	const hidden = "hunter2"
-	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}, Opts: fixture.WithoutSilence()})
+	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
 	joinNodeWithFeatures(t, server, "n1", model.Features())
 	server.PutOCI(t, "shop", "a", runtime.GOARCH)
 	type input = model.DeployServiceInput

@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -67,8 +68,9 @@ func newCluster(t *testing.T, nodes int) *cluster {
 
 func newClusterWith(t *testing.T, nodes int, wrap func(withHostPaths) driver.Driver) *cluster {
 	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
-	s, err := server.Open(t.Context(),
-		server.Options{DataDir: dir + "/server", Listen: "127.0.0.1:0", Logger: log, DefaultRegistry: "none"})
+	options := server.Options{DataDir: dir + "/server", Listen: "127.0.0.1:0", Logger: log, DefaultRegistry: "none"}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	s, err := server.Open(t.Context(), options)
 	check(t, err)
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(t.Context()) })

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/cli"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/silence"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -31,9 +32,11 @@ type site struct {
 
 func serve(t *testing.T) *site {
 	t.Helper()
-	running, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir: t.TempDir(), Listen: "127.0.0.1:0", Keyless: true, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
-	})
+	}
+	silence.Ignore(&options.UnhealthyAfter, &options.PruneAfter)
+	running, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,8 +4,13 @@ import (
 	"go/parser"
 	"go/token"
 	"path"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core"
 )
 
 // platformTables are the packages with the tables and the operations of the platform.
@@ -52,4 +57,58 @@ func TestCore_IsTestedWithoutThePlatform(t *testing.T) {
 			t.Errorf("%s imports %s: use server/core/fixture, or move the test to the platform", file, imported)
 		}
 	})
+}
+
+// wantCount fails if a number that may only fall has risen. It also fails if the number has fallen, so that the limit
+// follows it.
+func wantCount(t *testing.T, what string, found []string, limit int) {
+	t.Helper()
+	switch {
+	case len(found) > limit:
+		t.Errorf("there are %d %s, and the limit is %d: put the new rule into the platform, or let the core read plain "+
+			"data, such as a field of Owner. They are:\n%s", len(found), what, limit, strings.Join(found, "\n"))
+	case len(found) < limit:
+		t.Errorf("there are only %d %s: lower the limit of %d in this test", len(found), what, limit)
+	}
+}
+
+// The core calls the areas of server/resources, and some of their files read the platform's tables. So the core still
+// links these tables, which a test of its own imports cannot see. The number of such files may only fall.
+func TestCore_LinksThePlatformThroughNoFurtherFile(t *testing.T) {
+	const limit = 82
+	var files []string
+	eachImport(t, []string{"server/resources/..."}, func(file, imported string) {
+		isOfArea := !strings.HasSuffix(file, "_test.go") && !anyMatches(platformTables, path.Dir(file))
+		if isOfArea && anyMatches(platformTables, imported) && !slices.Contains(files, file) {
+			files = append(files, file)
+		}
+	})
+	wantCount(t, "files of server/resources that import the platform's tables", files, limit)
+}
+
+// Each optional function is a place where the core behaves differently with the platform, and where the core's own tests
+// see only the case without it.
+func TestCore_GetsNoFurtherFunctionFromThePlatform(t *testing.T) {
+	extension := optionalFunctions(reflect.TypeFor[state.Extension]())
+	wantCount(t, "optional functions in state.Extension", extension, 6)
+
+	platform := optionalFunctions(reflect.TypeFor[core.Platform]())
+	wantCount(t, "optional functions in core.Platform", platform, 4)
+}
+
+// optionalFunctions returns the names of the functions in a struct, also of those in its structs and interfaces.
+func optionalFunctions(of reflect.Type) (names []string) {
+	for field := range of.Fields() {
+		switch field.Type.Kind() {
+		case reflect.Func:
+			names = append(names, field.Name)
+		case reflect.Struct:
+			names = append(names, optionalFunctions(field.Type)...)
+		case reflect.Interface:
+			for method := range field.Type.Methods() {
+				names = append(names, field.Name+"."+method.Name)
+			}
+		}
+	}
+	return names
 }

@@ -92,7 +92,7 @@ func presentOperations(t *testing.T) (*ast.Schema, *ast.QueryDocument) {
 // once the client has left out the selected fields that came later.
 func TestAgentOperations_AreAcceptedByTheLastRelease(t *testing.T) {
 	// For each new operation: why the agent still works if the last release refuses it.
-	mayBeRefused := map[string]string{"ReadRemovedAppLogs": "without an answer, the node keeps all logs"}
+	mayBeRefused := map[string]string{}
 
 	released := releasedSchema(t)
 	_, present := presentOperations(t)
@@ -147,10 +147,7 @@ func TestAgentOperations_OfTheLastReleaseAreAccepted(t *testing.T) {
 // may send a new field only when the server asks for it, or one release after servers have learnt it.
 func TestAgentInputs_AreKnownToTheLastRelease(t *testing.T) {
 	// For each new field, such as "HeartbeatInput.load": why the agent never sends it to the last release.
-	neverSentToLastRelease := map[string]string{
-		"AnswerAgentRequestInput.generation":      "only for a request with acrossStarts",
-		"AnswerAgentRequestInput.firstGeneration": "only for a request with acrossStarts",
-	}
+	neverSentToLastRelease := map[string]string{}
 
 	released := releasedSchema(t)
 	schema, present := presentOperations(t)

@@ -8,7 +8,7 @@ import (
 )
 
 // Next is the coming release. Raise it after each release.
-const Next = "0.13.0"
+const Next = "0.14.0"
 
 // Number identifies a release without its patches. Patches of one release always work together.
 type Number struct{ Major, Minor int }

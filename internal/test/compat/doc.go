@@ -23,6 +23,6 @@
 //   - Run internal/build/compat.sh --record COMMIT. It refuses a commit that breaks a promise of the present baseline.
 //     The file baseline/COMMIT names the commit, and recording the same commit again gives the same files.
 //   - Record a data set with internal/test/compat/data/record.sh. List it in
-//     internal/test/compat/data/recorded_test.go, and under "Go back" in docs/upgrade.md.
+//     internal/test/compat/data/recorded_test.go, and with its commit under "Go back" in docs/upgrade.md.
 //   - Raise Next in internal/protocol/release.
 package main

@@ -20,7 +20,7 @@ const modulePath = "github.com/muster-cloud/muster"
 func TestPackages_Version(t *testing.T) {
 	tier.Require(t, tier.All, tier.Root)
 	// Each run has a version of its own, because Go caches a version for good.
-	version := "0.13.0-test.t" + time.Now().UTC().Format("20060102150405")
+	version := "0.14.0-test.t" + time.Now().UTC().Format("20060102150405")
 	proxy, programs := t.TempDir(), t.TempDir()
 	writeModule(t, filepath.Join(proxy, modulePath, "@v"), "v"+version)
 	cache := strings.TrimSpace(command(t, "go", "env", "GOMODCACHE"))

@@ -28,15 +28,15 @@ func TestOf(t *testing.T) {
 		build *debug.BuildInfo
 		want  string
 	}{
-		{"no git", build("(devel)", ""), "0.13.0-dev"},
-		{"go install", build("v0.0.0-20260102030405-fedcba987654", ""), "0.13.0-dev.20260102030405+fedcba9"},
-		{"a checkout", build("(devel)", "2026-02-01T10:00:00+01:00"), "0.13.0-dev.20260201090000+0123456"},
+		{"no git", build("(devel)", ""), "0.14.0-dev"},
+		{"go install", build("v0.0.0-20260102030405-fedcba987654", ""), "0.14.0-dev.20260102030405+fedcba9"},
+		{"a checkout", build("(devel)", "2026-02-01T10:00:00+01:00"), "0.14.0-dev.20260201090000+0123456"},
 		{
 			"changes after a tag",
 			build("v0.1.1-0.20260301000000-0123456789ab+dirty", "2026-03-01T00:00:00Z"),
-			"0.13.0-dev.20260301000000+0123456",
+			"0.14.0-dev.20260301000000+0123456",
 		},
-		{"a tag", build("v0.13.0", "2026-04-01T00:00:00Z"), "0.13.0"},
+		{"a tag", build("v0.14.0", "2026-04-01T00:00:00Z"), "0.14.0"},
 	} {
 		got := buildversion.Of(c.build).Version
 		if got != c.want || semver.Compare("v"+got, "v"+earlier) <= 0 {

@@ -63,11 +63,24 @@ func TestServer_Labels(t *testing.T) {
 		o := openServer(t, r)
 		const fields = "name address labels entries { key } maintenance { reason since until }"
 		rack := o.ask([]byte(`{"query": "{ services(filter: {labels: {rack: \"7\"}}) { nodes { ` + fields + ` } } }"}`))
-		for n := range 2 {
-			if reason := field(rack, "services", "nodes", n, "maintenance", "reason"); reason != "new switch" {
-				t.Errorf("reason of the maintenance of service %d = %v, want new switch", n, reason)
-			}
+		if reason := field(rack, "services", "nodes", 0, "maintenance", "reason"); reason != "new switch" {
+			t.Errorf("reason of the maintenance of the first service = %v, want new switch", reason)
 		}
 		r.compare(t, o.dir, "labels", rack)
+	})
+}
+
+// TestServer_Maintenances finds the maintenances as objects, and the service that two of them cover.
+func TestServer_Maintenances(t *testing.T) {
+	since(t, withEphemeral, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		const fields = "id reason since until target { serviceId nodeId selector } services { nodes { name address } }"
+		all := o.ask([]byte(`{"query": "{ maintenances { nodes { ` + fields + ` } } }"}`))
+		for n, want := range []string{"new disk", "new switch", "new certificate"} {
+			if reason := field(all, "maintenances", "nodes", n, "reason"); reason != want {
+				t.Errorf("reason of maintenance %d = %v, want %s", n, reason, want)
+			}
+		}
+		r.compare(t, o.dir, "maintenances", all)
 	})
 }

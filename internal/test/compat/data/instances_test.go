@@ -105,3 +105,19 @@ func TestServer_CloneAndCommonVolume(t *testing.T) {
 		r.compare(t, o.dir, "mounts", instances)
 	})
 }
+
+// TestServer_EphemeralInstances finds one that has ended with its result, and one that runs with its lifetime.
+func TestServer_EphemeralInstances(t *testing.T) {
+	since(t, withEphemeral, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		const fields = "name status ephemeral maxLifetime expiresAt exitCode reasonCode output"
+		const filter = `{status: [RUNNING, TERMINATED], labels: {pool: \"ci\"}}`
+		pool := o.ask([]byte(`{"query": "{ instances(filter: ` + filter + `) { nodes { ` + fields + ` } } }"}`))
+		for n, want := range []string{"TERMINATED", "RUNNING"} {
+			if status := field(pool, "instances", "nodes", n, "status"); status != want {
+				t.Errorf("status of instance %d = %v, want %s", n, status, want)
+			}
+		}
+		r.compare(t, o.dir, "ephemeral", pool)
+	})
+}

@@ -117,11 +117,12 @@ extend_instances() { :; }
 extend_external() { :; }
 extend_apps() { :; }
 extend_labels() { :; }
+extend_ephemeral() { :; }
 extend_projects() { :; }
 extend_updates() { :; }
 extend_without_agent() { :; }
 extend_three_servers() { :; }
-opens_path=() # the flags with which `up` makes a restricted path public
+opens_path=() # the flags with which a deployment makes a restricted path or port public
 
 packed=(agent server)
 . "$set/scenario.sh"

@@ -25,6 +25,7 @@ muster instance restart dev --wait
 extend_instances
 extend_apps
 extend_labels
+extend_ephemeral
 
 is_quiet() { graphql '{ volumeJobs(first: 100) { nodes { endedAt } } }' | jq -e 'all(.data.volumeJobs.nodes[]; .endedAt)'; }
 stays_quiet() { for _ in $(seq 12); do is_quiet && sleep 1 || return 1; done; }

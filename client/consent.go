@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -75,52 +74,12 @@ func (c caller) mutate(ctx context.Context, request *graphql.Request, answer any
 	}
 }
 
-// sendAcknowledging names the accepted risks in two places. The extensions of the request exist for every mutation. The
-// input field acknowledge exists only for some, but a server of 0.12.0 reads nothing else.
+// sendAcknowledging sends a request with the accepted risks in its extensions, which every mutation reads.
 func (c caller) sendAcknowledging(ctx context.Context, request *graphql.Request, answer any, risks []string) error {
-	if len(risks) == 0 {
-		return c.send(ctx, request, answer)
+	if len(risks) > 0 {
+		ctx = context.WithValue(ctx, extensionKey{}, slices.Compact(slices.Sorted(slices.Values(risks))))
 	}
-	risks = union(risks)
-	acknowledging := *request
-	acknowledging.Variables = withAcknowledgeField(request.Variables, risks)
-	return c.send(context.WithValue(ctx, extensionKey{}, risks), &acknowledging, answer)
-}
-
-func union(lists ...[]string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
-}
-
-// withAcknowledgeField returns a copy of genqlient's variables, in which the field Acknowledge also has some risks.
-func withAcknowledgeField(variables any, risks []string) any {
-	if variables == nil {
-		return nil
-	}
-	original := reflect.ValueOf(variables).Elem()
-	copied := reflect.New(original.Type())
-	copied.Elem().Set(original)
-	if field := findAcknowledgeField(copied.Elem()); field != nil {
-		*field = union(*field, risks)
-	}
-	return copied.Interface()
-}
-
-// findAcknowledgeField searches a struct, and then the structs within it, such as the input of a mutation and the
-// update in the input of a rehearsal. It follows no pointer, which would lead to the caller's own data.
-func findAcknowledgeField(v reflect.Value) *[]string {
-	if v.Kind() != reflect.Struct || !v.CanSet() {
-		return nil
-	}
-	if field := v.FieldByName("Acknowledge"); field.IsValid() {
-		list, _ := reflect.TypeAssert[*[]string](field.Addr())
-		return list
-	}
-	for _, inner := range v.Fields() {
-		if list := findAcknowledgeField(inner); list != nil {
-			return list
-		}
-	}
-	return nil
+	return c.send(ctx, request, answer)
 }
 
 // addExtensions puts extensions.acknowledge into the body of a request, because genqlient cannot send extensions.

@@ -143,36 +143,23 @@ func TestConsent_IsNotAskedTwiceAboutOneRisk(t *testing.T) {
 	s.wantAcknowledged(nil, []string{sharedRows})
 }
 
-// A server of the last release reads only the input field acknowledge, and refuses an input that has it unexpectedly.
-func TestWithAcknowledge_AlsoFillsEachInputFieldOfTheLastRelease(t *testing.T) {
-	schema := releasedSchema(t)
+// Every method that sends a mutation passes the consent of its context on.
+func TestWithAcknowledge_ReachesEachMutation(t *testing.T) {
 	_, document := presentOperations(t)
 	s := &riskyServer{t: t}
 	c := reflect.ValueOf(serve(t, s, client.Options{}))
 	for _, operation := range document.Operations {
-		if operation.Operation != ast.Mutation || isOfAgent(operation) {
-			continue
+		if operation.Operation == ast.Mutation && !isOfAgent(operation) {
+			callWithZeroValues(client.WithAcknowledge(t.Context(), sharedRows), c.MethodByName(operation.Name))
 		}
-		field := operation.SelectionSet[0].(*ast.Field)
-		wantInInput := takesAcknowledge(schema, field.Name)
-		s.requests = nil
-		callWithZeroValues(client.WithAcknowledge(t.Context(), sharedRows), c.MethodByName(operation.Name))
-		if len(s.requests) == 0 {
-			if wantInInput {
-				t.Errorf("the method %s has sent nothing", operation.Name)
-			}
-			continue
-		}
+	}
 
-		sent := s.requests[len(s.requests)-1]
-		input, _ := json.Marshal(field.ArgumentMap(sent.Variables))
-		isInLastRelease := schema.Mutation.Fields.ForName(field.Name) != nil
-		got := strings.Contains(string(input), `"acknowledge":["`+sharedRows+`"]`)
-		if isInLastRelease && got != wantInInput {
-			t.Errorf("%s acknowledges the risk in its input: %t, want %t", operation.Name, got, wantInInput)
-		}
+	if len(s.requests) < 50 {
+		t.Errorf("only %d mutations were sent", len(s.requests))
+	}
+	for _, sent := range s.requests {
 		if !slices.Equal(sent.Extensions.Acknowledge, []string{sharedRows}) {
-			t.Errorf("%s has the extensions %+v, want the risk", operation.Name, sent.Extensions)
+			t.Errorf("the request with %v has the extensions %+v, want the risk", sent.Variables, sent.Extensions)
 		}
 	}
 }
@@ -191,17 +178,4 @@ func callWithZeroValues(ctx context.Context, method reflect.Value) {
 	} else {
 		method.Call(arguments)
 	}
-}
-
-// takesAcknowledge reports whether the input of a mutation has that field, or the update in that input does.
-func takesAcknowledge(schema *ast.Schema, mutation string) bool {
-	definition := schema.Mutation.Fields.ForName(mutation)
-	if definition == nil || definition.Arguments.ForName("input") == nil {
-		return false
-	}
-	input := schema.Types[definition.Arguments.ForName("input").Type.Name()]
-	if update := input.Fields.ForName("update"); update != nil {
-		input = schema.Types[update.Type.Name()]
-	}
-	return input.Fields.ForName(model.AcknowledgeField) != nil
 }

@@ -90,7 +90,7 @@ func (c *execConn) receive() {
 			return
 		}
 		if len(message) == 0 {
-			continue // keep-alive
+			continue // a keep-alive of a server of 0.13.0
 		}
 		switch payload := message[1:]; message[0] {
 		case model.ExecStdin, model.ExecStdout, model.ExecStderr, model.ExecEOF, model.ExecExit:

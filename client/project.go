@@ -63,7 +63,7 @@ func (c *Client) Reach(ctx context.Context, from, to string) (*model.Reach, erro
 // LookUpName returns what Docker Compose would call by a name, and the apps of any project that the name may mean.
 func (c *Client) LookUpName(ctx context.Context, name string) (*model.NameMeaning, error) {
 	answer, err := operations.LookUpName(ctx, c.repeating, name)
-	return found(answer.LookUpName, err, "the server cannot look up names: upgrade it")
+	return c.required(answer.LookUpName, err)
 }
 
 // StopProject stops apps of a project, and keeps their instances. It returns the names of the selected apps.

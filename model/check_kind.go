@@ -203,12 +203,6 @@ func (c Check) RequiredFeatures() (features []string) {
 	return features
 }
 
-// IsExternalOnly reports whether a valid check would be refused for a service in an instance. Storing such a check
-// needs a later format of the database.
-func (c Check) IsExternalOnly() bool {
-	return c.validateUse("", false) != nil || c.Interval > MaxCheckInterval
-}
-
 // validateUse refuses a kind or a setting that the tables do not allow.
 func (c Check) validateUse(prefix string, isExternal bool) error {
 	kind, exists := c.kindRule()

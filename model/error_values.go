@@ -22,7 +22,7 @@ func (e *Error) WithoutValues() string {
 		return text
 	}
 	message := leadingValue().ReplaceAllString(strings.TrimPrefix(e.Message, e.Field+": "), "the value ")
-	return withoutOlderValues(quotedValue().ReplaceAllString(message, "…"))
+	return quotedValue().ReplaceAllString(message, "…")
 }
 
 // orWithoutValues sets the result of WithoutValues.

@@ -229,6 +229,11 @@ func (s *Service) SetReason(r Reason) {
 	s.StoredCode = storeCode(r)
 }
 
+// Reason returns Message with its code.
+func (c NodeCondition) Reason() Reason {
+	return Reason{Code: c.ReasonCode, Subject: c.ReasonSubject, Text: c.Message}
+}
+
 // FailureCode returns the code of a failed job, also of one that an older server has ended, and "" for other jobs.
 func (j *VolumeJob) FailureCode() ReasonCode {
 	if j.Status != JobFailed {

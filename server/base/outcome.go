@@ -19,11 +19,8 @@ type Outcome[T any] struct {
 const foundMark = "\nfound"
 
 // RecordOutcome stores a request, which may be nil, with its object and with whether it has created that object.
-//
-// An older server would take the mark for a part of the id. So the mark is left out during an upgrade, and a repetition
-// of such a request claims to have created its object.
-func (r *Core) RecordOutcome(w *Writes, request *Request, id string, created bool) {
-	if request != nil && !created && r.ServerBelow(FormatEphemeral) == nil {
+func RecordOutcome(w *Writes, request *Request, id string, created bool) {
+	if !created {
 		id += foundMark
 	}
 	request.Record(w, id)

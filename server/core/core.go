@@ -89,6 +89,9 @@ func Open(ctx context.Context, deps Deps, opts Options, attach Attach) (*Control
 	if err := r.Commits.CommitNow(ctx, base.SystemActor, volumes.Upgrade); err != nil {
 		return nil, fmt.Errorf("record the owners of volumes: %w", err)
 	}
+	if err := r.Commits.CommitNow(ctx, base.SystemActor, services.ConvertMaintenances); err != nil {
+		return nil, fmt.Errorf("convert the maintenances of services: %w", err)
+	}
 	r.Heartbeats.LoadNodes()
 	r.Commits.Accept()
 	return r, nil

@@ -15,7 +15,7 @@
 //   - model/check.go: its constant, and its place in Connects if it uses the network
 //   - model/check_kind.go: its row. Validation, --check, files and help read that table
 //   - server/externalcheck/ping.go: the check, with a test beside it; server/externalcheck/attempt.go: its case in run
-//   - server/base/format.go and a migration: a new format, since older servers do not know it
+//   - a migration, and RequireFormat of server/base/format.go, since servers of the last release do not know it
 //   - server/console/ui/console/service/draft.ts and server/console/ui/console/dialogs/service.tsx: its place in the
 //     console's form; server/console/ui/console/service/checks.ts: its description
 //   - docs/reference/checks.md: its row

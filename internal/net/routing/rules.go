@@ -55,7 +55,8 @@ func NoAddresses() []netip.Prefix { return []netip.Prefix{{}} }
 
 type plainRoute Route
 
-// wireRoute is a Route as JSON. If it has rules, the field that older agents and ingresses read allows no address.
+// wireRoute is a Route as JSON. If it has rules, AllowFrom allows no address. Servers, agents and the stored routes of
+// a node share this format, and an ingress without rules can still run after an upgrade that skips releases.
 type wireRoute struct {
 	plainRoute
 	AllowFromWithRules []netip.Prefix `json:"allowFromWithRules,omitempty"`

@@ -18,7 +18,7 @@ import (
 // CoreFile is the path of the core's file in a source tree.
 const CoreFile = "schema.graphqls"
 
-// extensionFiles is the pattern of the other files. The tree of a release before 0.13.0 has none.
+// extensionFiles is the pattern of the other files. A recorded baseline has none.
 const extensionFiles = "graph/schema/*.graphqls"
 
 // Load returns the whole schema of this build. Each call parses the files again, so the caller may change the result.

@@ -52,7 +52,8 @@ func (l *Lineage) Label(revision int64) string {
 	return strings.Join(parts, ".")
 }
 
-// ParseLabel parses the text of a label. Older servers sent the epoch alone; the other fields are then empty.
+// ParseLabel parses the text of a label. A label can be the epoch alone, and the other fields are then empty: a server
+// sends that before it has recorded a start, and running containers keep the label with which they were launched.
 func ParseLabel(text string) Label {
 	parts := strings.Split(text, ".")
 	if len(parts) == 5 {

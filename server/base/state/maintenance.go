@@ -117,8 +117,8 @@ func CoveredServices(v View, id model.MaintenanceID, after model.ServiceID) iter
 // MaintenancesOf returns the maintenances that cover a service, oldest first. It ignores the scope. The caller may
 // change the slice, but not the maintenances.
 func MaintenancesOf(v View, s *model.Service) (all []*model.Maintenance) {
-	if s.Maintenance != nil && s.Maintenance.ID == "" {
-		return oldMaintenanceOf(v, s)
+	if old := OldMaintenanceOf(v, s); old != nil { // only in a past state or the change log
+		return []*model.Maintenance{old}
 	}
 	for _, id := range maintenanceKeys(s) {
 		if m := Maintenance(v, model.MaintenanceID(id)); m != nil { // s may be older than the view
@@ -128,15 +128,13 @@ func MaintenancesOf(v View, s *model.Service) (all []*model.Maintenance) {
 	return all
 }
 
-// ServicesWithOldMaintenance walks the services that are not removed, and whose maintenance has the format of 0.12.0. It
-// ignores the scope.
-func ServicesWithOldMaintenance(v View) iter.Seq[*model.Service] {
-	return tableService.all(v, byTrait, oldMaintenance)
-}
-
-// oldMaintenanceOf returns the maintenance that a service has in the format of 0.12.0, with its target. That version
-// left removed services as they were when it ended the maintenance of a node or a selector, so theirs doesn't count.
-func oldMaintenanceOf(v View, s *model.Service) []*model.Maintenance {
+// OldMaintenanceOf returns a copy of the maintenance that a service has in the format of 0.12.0, with its target, or
+// nil. Of the removed services, only a lease keeps a maintenance, and only one that an operator has set for that lease.
+// Version 0.12.0 left removed services as they were when it ended the maintenance of a node or a selector.
+func OldMaintenanceOf(v View, s *model.Service) *model.Maintenance {
+	if s.Maintenance == nil || s.Maintenance.ID != "" {
+		return nil
+	}
 	m := *s.Maintenance
 	switch {
 	case m.OfNode:
@@ -149,14 +147,15 @@ func oldMaintenanceOf(v View, s *model.Service) []*model.Maintenance {
 	default:
 		m.Target.ServiceID = new(s.ID)
 	}
-	if s.Gone() && m.Target.ServiceID == nil {
+	awaitsLease := s.RemoveAfter > 0 && m.Target.ServiceID != nil && !m.ByRegistrar
+	if s.Gone() && !awaitsLease {
 		return nil
 	}
 	if m.ByRegistrar {
 		m.Target.Registrar = RegistrarOf(s)
 	}
 	m.SelectorText = ""
-	return []*model.Maintenance{&m}
+	return &m
 }
 
 // parseSelectorText is the inverse of model.MaintenanceTarget.SelectorText.

@@ -15,7 +15,6 @@ const (
 	uncheckedService = "unchecked"
 	failingLease     = "failing lease"
 	lostLease        = "lost lease"
-	oldMaintenance   = "old maintenance"
 )
 
 func serviceTraits(s *model.Service) (traits []string) {
@@ -30,7 +29,6 @@ func serviceTraits(s *model.Service) (traits []string) {
 	add(IsSilent(s), silentService)
 	add(IsSilent(s) && IsInDoubt(s), doubtedService)
 	add(IsUnchecked(s), uncheckedService)
-	add(s.Maintenance != nil && s.Maintenance.ID == "", oldMaintenance)
 	if s.LeftOutage {
 		traits = append(traits, lostLease)
 	}

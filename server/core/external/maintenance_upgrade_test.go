@@ -1,79 +1,54 @@
 package external_test
 
 import (
-	"encoding/json"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/core"
 	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
-// upgradingCluster has a follower of 0.12.0 until isUpgraded is set.
-type upgradingCluster struct {
-	clusterWithFollower
-	isUpgraded *atomic.Bool
-}
-
-func (c upgradingCluster) List() []*model.Server {
-	if c.isUpgraded.Load() {
+// storeOldMaintenance gives a service a maintenance as 0.12.0 has stored it: without an id, and only in the service.
+func storeOldMaintenance(t *testing.T, server *fixture.Server, id model.ServiceID, old model.Maintenance) {
+	t.Helper()
+	fixture.Commit(t, server.ControlPlane, func(v state.View, w *state.Writes) error {
+		service := v.Service(id).Clone()
+		old.Since = state.Stamp(time.Now())
+		service.Maintenance = &old
+		w.Service(service, "as 0.12.0 stores it")
 		return nil
-	}
-	return c.clusterWithFollower.List()
+	})
 }
 
-// While a server of 0.12.0 remains, a maintenance is stored in its format, which has room for one for each service.
-// After the upgrade, the leader converts them, and no entry changes by that.
-func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
+// The server converts the maintenances of 0.12.0 before it answers a request, and no entry changes by that.
+func TestMaintenance_IsConvertedWhenTheServerStarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := upgradingCluster{clusterWithFollower{format: base.FormatMaintenances - 1}, new(atomic.Bool)}
-		server := fixture.Open(t, fixture.Setup{Opened: func(leader *core.ControlPlane) {
-			fixture.CheckingHosts(&outside.Hosts{})(leader)
-			leader.Servers = cluster
-		}})
-		rack := model.Map{"rack": `7 "a": b]`, "site": "x"}
-		dbA := register(t, server, labelledDB(hostA, rack))
-		register(t, server, labelledDB(hostB, rack))
+		setup := fixture.Setup{Dir: t.TempDir(), Opened: fixture.CheckingHosts(&outside.Hosts{})}
+		server := fixture.Open(t, setup)
+		rack := model.MaintenanceTarget{Selector: model.Map{"rack": `7 "a": b]`, "site": "x"}}
+		dbA := register(t, server, labelledDB(hostA, nil)) // it has lost its labels since
+		dbB := register(t, server, labelledDB(hostB, rack.Selector))
 		dbC := register(t, server, labelledDB(hostC, nil))
-		spare := register(t, server, labelledDB(hostAddress(40), nil))
+		storeOldMaintenance(t, server, dbA.ID, model.Maintenance{SelectorText: rack.SelectorText()})
+		storeOldMaintenance(t, server, dbB.ID, model.Maintenance{SelectorText: rack.SelectorText()})
+		storeOldMaintenance(t, server, dbC.ID, model.Maintenance{Until: new(state.Stamp(time.Now().Add(5 * time.Minute)))})
+		server.Stop()
 
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack})
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, End: true})
-		wantDBEntriesAt(t, server, hostA, hostB, hostC, spare.Address())
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, Reason: "power"})
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: dbC.ID, Duration: new(5 * time.Minute)})
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: spare.ID, Duration: new(time.Second)})
-		_, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: dbA.ID})
-		fixture.WantText(t, err, "s2 could not store")
-		time.Sleep(time.Minute)
-		wantMaintenances(t, server)
-		wantDBEntriesAt(t, server, spare.Address())
-		stored, err := json.Marshal(server.Service(dbA.ID).Maintenance)
-		fixture.NoError(t, err)
-		wantContains(t, string(stored), `"reason":"power"`)
-		wantContains(t, string(stored), `"selector":"map[\"rack\":`)
-
-		update(t, server, model.UpdateServiceInput{ID: dbA.ID, Labels: model.Map{}})
-		before := server.View().Head().Revision
-		cluster.isUpgraded.Store(true)
-		time.Sleep(2 * time.Second)
+		server = fixture.Open(t, setup)
 
 		wantMaintenances(t, server, "mnt-1", "mnt-2")
-		fixture.Equal(t, "the selector", rack, listMaintenancesAs(t, server, fixture.Ctx)[0].Target.Selector)
-		const maintenances, coveredServices = 2, 3
-		fixture.Equal(t, "changes", maintenances+coveredServices, server.View().Head().Revision-before)
+		fixture.Equal(t, "the selector", rack.Selector, listMaintenancesAs(t, server, fixture.Ctx)[0].Target.Selector)
+		time.Sleep(time.Minute)
+		wantDBEntriesAt(t, server)
 
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, End: true})
-		wantDBEntriesAt(t, server, hostA, hostB, spare.Address())
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack.Selector, End: true})
+		wantDBEntriesAt(t, server, hostA, hostB)
 		time.Sleep(5 * time.Minute)
-		wantDBEntriesAt(t, server, hostA, hostB, hostC, spare.Address())
+		wantDBEntriesAt(t, server, hostA, hostB, hostC)
 	})
 }
 
@@ -82,25 +57,22 @@ func TestMaintenance_IsConvertedOnceAllServersAreUpgraded(t *testing.T) {
 func TestMaintenance_OfOneRequestIsConvertedToOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := fixture.Open(t, fixture.Setup{Opened: fixture.CheckingHosts(&outside.Hosts{})})
+		setup := fixture.Setup{Dir: t.TempDir(), Opened: fixture.CheckingHosts(&outside.Hosts{})}
+		server := fixture.Open(t, setup)
 		rack := model.MaintenanceTarget{Selector: model.Map{"rack": "7"}}
 		dbA := register(t, server, labelledDB(hostA, rack.Selector))
 		dbB := register(t, server, labelledDB(hostB, rack.Selector))
 		dbC := register(t, server, labelledDB(hostC, rack.Selector))
-		fixture.Commit(t, server.ControlPlane, func(v state.View, w *state.Writes) error {
-			now := state.Stamp(time.Now())
-			for id, duration := range map[model.ServiceID]time.Duration{
-				dbA.ID: time.Hour,
-				dbB.ID: 2 * time.Hour,
-				dbC.ID: time.Hour + time.Millisecond,
-			} {
-				old := v.Service(id).Clone()
-				old.Maintenance = &model.Maintenance{Since: now, Until: new(now.Add(duration))}
-				old.Maintenance.SelectorText = rack.SelectorText()
-				w.Service(old, "as 0.12.0 stores it")
-			}
-			return nil
-		})
+		for id, duration := range map[model.ServiceID]time.Duration{
+			dbA.ID: time.Hour,
+			dbB.ID: 2 * time.Hour,
+			dbC.ID: time.Hour + time.Millisecond,
+		} {
+			until := state.Stamp(time.Now().Add(duration))
+			storeOldMaintenance(t, server, id, model.Maintenance{Until: &until, SelectorText: rack.SelectorText()})
+		}
+		server.Stop()
+		server = fixture.Open(t, setup)
 		time.Sleep(time.Minute)
 		wantMaintenances(t, server, "mnt-1", "mnt-2")
 
@@ -108,5 +80,26 @@ func TestMaintenance_OfOneRequestIsConvertedToOne(t *testing.T) {
 
 		fixture.NoError(t, err)
 		wantDBEntriesAt(t, server, hostA, hostC)
+	})
+}
+
+// A lease that was removed at the time of the upgrade returns into the maintenance that an operator has set for it.
+func TestMaintenance_OfARemovedLeaseIsConverted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		setup := fixture.Setup{Dir: t.TempDir(), Opened: fixture.CheckingHosts(&outside.Hosts{})}
+		server := fixture.Open(t, setup)
+		lease := register(t, server, leasedDB(hostA))
+		_, _, err := server.Services.RemoveService(fixture.Ctx, lease.ID)
+		fixture.NoError(t, err)
+		time.Sleep(time.Minute)
+		storeOldMaintenance(t, server, lease.ID, model.Maintenance{Reason: "new disk"})
+		server.Stop()
+		server = fixture.Open(t, setup)
+
+		returned := register(t, server, leasedDB(hostA))
+
+		wantMaintenances(t, server, "mnt-1")
+		fixture.Equal(t, "the reason", "new disk", returned.Maintenance.Reason)
 	})
 }

@@ -162,7 +162,7 @@ func continueLease(v View, lease *model.Service, input *model.RegisterServiceInp
 func handOverMaintenances(v View, w *Writes, lease *model.Service) error {
 	previous := state.PreviousLease(v, lease)
 	for _, maintenance := range operatorMaintenances(v, previous) {
-		if maintenance.ID == "" || maintenance.Target.ServiceID == nil {
+		if maintenance.Target.ServiceID == nil {
 			continue
 		}
 		if err := state.PutMaintenance(w, retargeted(maintenance, lease), "its lease has returned"); err != nil {

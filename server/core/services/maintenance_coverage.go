@@ -36,11 +36,7 @@ func coverage(service *model.Service, maintenances []*model.Maintenance, now tim
 	}
 	slices.SortFunc(maintenances, compareNumbers)
 	last := *slices.MaxFunc(maintenances, compareEnds)
-	if hasOldFormat(&last) {
-		last.Since, last.SelectorText, last.Target = since, last.Target.SelectorText(), model.MaintenanceTarget{}
-	} else {
-		last.Coverage = model.Coverage{By: refsTo(maintenances), Since: since}
-	}
+	last.Coverage = model.Coverage{By: refsTo(maintenances), Since: since}
 	present := service.Maintenance
 	if present != nil && slices.Equal(present.Coverage.By, last.Coverage.By) && hasSameTerms(present, &last) {
 		return present

@@ -100,12 +100,9 @@ func endTargets(v View, w *Writes, targets []maintenanceTarget, result *model.Se
 }
 
 func nothingEndedError(service *model.Service, other *model.Maintenance) error {
-	advice := "end that with muster maintenance end " + string(other.ID)
-	if hasOldFormat(other) {
-		advice = "name that target to end it"
-	}
-	return model.Errorf(model.Conflict, "this target has no maintenance, but %s (%s) is in %s: %s",
-		service.Name, service.ID, phrase.MaintenanceName(other.ID, other.Target, other.ByRegistrar), advice)
+	return model.Errorf(model.Conflict,
+		"this target has no maintenance, but %s (%s) is in %s: end that with muster maintenance end %s",
+		service.Name, service.ID, phrase.MaintenanceName(other.ID, other.Target, other.ByRegistrar), other.ID)
 }
 
 // EndDueMaintenances ends each maintenance whose time is over. It has to be called regularly.
@@ -113,7 +110,7 @@ func (r *Area) EndDueMaintenances(ctx context.Context) {
 	r.CommitStep(ctx, "end the maintenance of services", func(v View, w *Writes) error {
 		now := r.Opts.Now()
 		isOver := func(m *model.Maintenance) bool { return m.IsOver(now) }
-		candidates := slices.Collect(state.ServicesWithOldMaintenance(v))
+		var candidates []*model.Service
 		for maintenance := range state.TimedMaintenances(v) {
 			if !isOver(maintenance) {
 				break

@@ -17,7 +17,6 @@ import (
 // one covers services beyond that key, because the key must not shorten the time of those.
 type maintenanceTarget struct {
 	blank    model.Maintenance    // a maintenance of this target and of the caller, without id and terms
-	key      string               // its TargetKey
 	matched  []*model.Service     // what the target matches now, and the caller may change
 	present  []*model.Maintenance // the stored maintenances that the request changes or ends, oldest first
 	services []*model.Service     // what the request applies to, with removed leases, in order of their number
@@ -25,9 +24,6 @@ type maintenanceTarget struct {
 
 // changes reports whether the request changes or ends a maintenance of one of its services.
 func (t maintenanceTarget) changes(maintenance *model.Maintenance) bool {
-	if hasOldFormat(maintenance) {
-		return maintenance.TargetKey() == t.key
-	}
 	return slices.ContainsFunc(t.present, func(present *model.Maintenance) bool { return present.ID == maintenance.ID })
 }
 
@@ -82,8 +78,7 @@ func resolveTarget(
 	if principal := model.PrincipalOf(ctx); principal.Role == model.Registrar {
 		target.blank.ByRegistrar, target.blank.Target.Registrar = true, principal.Key
 	}
-	target.key = target.blank.TargetKey()
-	for maintenance := range state.MaintenancesOfTarget(v, target.key) {
+	for maintenance := range state.MaintenancesOfTarget(v, target.blank.TargetKey()) {
 		own, hasOthers := coveredToChange(ctx, v, maintenance)
 		if in.End || !hasOthers {
 			target.present = append(target.present, maintenance)
@@ -94,10 +89,8 @@ func resolveTarget(
 
 	addsServices := !in.End && !in.KeepEnd
 	endsNamed := in.End && of.ServiceID != nil // the result has such a service even if it was not in maintenance
-	for _, service := range matched {
-		if addsServices || endsNamed || slices.ContainsFunc(state.MaintenancesOf(v, service), target.changes) {
-			target.services = append(target.services, service)
-		}
+	if addsServices || endsNamed {
+		target.services = append(target.services, matched...)
 	}
 	slices.SortFunc(target.services, func(a, b *model.Service) int {
 		return cmp.Compare(state.SequenceNumber(string(a.ID)), state.SequenceNumber(string(b.ID)))

@@ -30,8 +30,8 @@ type feedName struct {
 }
 
 // isSent reports whether nodes answer for a name even while it is empty: it has a manual entry or an external service.
-// Replicas do not count. An older agent, or an instance that may reach no replica, would otherwise get an empty answer
-// instead of asking the node's resolvers.
+// Replicas do not count. An instance that may reach no replica would otherwise get an empty answer instead of asking
+// the node's resolvers.
 func (n *feedName) isSent() bool { return n.counts[manualEntry]+n.countExternals() > 0 }
 
 func (n *feedName) countExternals() int { return n.counts[externalMember] + n.counts[displacedMember] }

@@ -50,18 +50,14 @@ func (w Answer) explainMaintenance(s *model.Service) {
 	w.Well = true
 	for _, m := range state.MaintenancesOf(w.View, s) {
 		w.AddReason("it is %s (%s)", phrase.Maintenance(m), phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar))
-		w.Advise(endOfMaintenance(m, s))
+		if m.ID != "" { // a past state can have the format of 0.12.0
+			w.Advise(endOfMaintenance(m, s))
+		}
 	}
 }
 
 // endOfMaintenance returns the advice to end a maintenance for one service, and for no other that it covers.
 func endOfMaintenance(m *model.Maintenance, s *model.Service) model.Remedy {
-	if m.ID == "" { // not all servers are upgraded yet
-		return model.Remedy{
-			Title: "End the maintenance",
-			Text:  "when the work is done, repeat the command that has set the maintenance, with --end",
-		}
-	}
 	if m.Target.ServiceID != nil {
 		return model.Remedy{
 			Title:    "End the maintenance",

@@ -155,9 +155,6 @@ func (r *Area) save(ctx context.Context) error {
 		r.markedAt = ledger.now
 		return r.core.Store.MarkObserved(ctx, ledger.now.time())
 	}
-	if r.core.ServerBelow(base.FormatUptime) != nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin)
 	defer cancel()
 	if err := r.core.Store.SaveUptime(ctx, ledger.unsavedRows(), ledger.now.time()); err != nil {

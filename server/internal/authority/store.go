@@ -38,8 +38,8 @@ type Store interface {
 // Open loads the certificate authority from the database. It creates a new one at the first start, or if replace is
 // true.
 //
-// Older versions of muster stored it only in ca.pem. That file is imported and retained, so that such a version finds
-// the same authority after a downgrade.
+// The file ca.pem has a copy. The first releases stored the authority only there, and a database that is restored from
+// a backup can have an outdated authority or none. In both cases, Open takes the authority from the file.
 func (a *Authority) Open(ctx context.Context, cluster string, replace bool) error {
 	if err := os.MkdirAll(a.dir, 0o755); err != nil {
 		return fmt.Errorf("make the directory of the certificate authority: %w", err)
@@ -223,7 +223,7 @@ func (a *Authority) CreateFiles(ca *auth.CA, text []byte) error {
 	return a.writeFiles(ca, text)
 }
 
-// writeFiles writes ca.pem for older versions and ca.crt for clients.
+// writeFiles writes the copy in ca.pem, and ca.crt for clients.
 func (a *Authority) writeFiles(ca *auth.CA, text []byte) error {
 	if before, err := keyfile.Read(a.path()); err != nil || !bytes.Equal(before, text) {
 		if err := keyfile.Write(a.path(), text); err != nil {

@@ -48,7 +48,7 @@ func readOutput(agent *execPeer, yield func([]byte)) (exited model.ExecExited, e
 		switch {
 		case err != nil:
 			return exited, model.Errorf(model.Unavailable, "the connection to the agent has ended")
-		case len(message) == 0: // a keep-alive
+		case len(message) == 0: // it has no type
 		case message[0] == model.ExecStdout, message[0] == model.ExecStderr:
 			yield(message[1:])
 		case message[0] == model.ExecEOF:

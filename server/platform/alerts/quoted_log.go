@@ -33,13 +33,13 @@ func cutOutput(text string, outputs []string) string {
 }
 
 // olderOutput matches the words after which agents and servers up to 0.5.0 quote a program, and the rest of the text.
-// Their reports and records have no field for the output. Their wording is history, so add nothing here.
+// Their stored records and queued alerts have no field for the output. Their wording is history, so add nothing here.
 var olderOutput = regexp.MustCompile(`(?s)(` +
 	`exited with status \d+|killed by signal \d+(?: \(\w+\))?|out of memory(?: \(.*?\))?|` +
 	`exit status unknown|this kernel does not report which|it printed|stayed CRITICAL|could not start: .*?` +
 	`):\s.*`)
 
-// withoutOlderOutput is withoutOutput for reasons from older agents and stored records.
+// withoutOlderOutput is withoutOutput for stored records, and for third-party agents that don't mark the output.
 func withoutOlderOutput(m notify.Message) notify.Message {
 	cut := func(text *string) { *text = olderOutput.ReplaceAllString(*text, "$1"+seeLog) }
 	cut(&m.Summary)

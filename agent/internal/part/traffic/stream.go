@@ -24,7 +24,7 @@ func (p *Part) followStream(ctx context.Context, name string, due loop.Signal, r
 			if model.CodeOf(err) == model.Forbidden {
 				warned.Do(func() { p.o.Logger.Warn("the server refuses the stream of the "+name, "err", err) })
 			}
-			if model.CodeOf(err) != model.Unavailable { // such as from a server that lacks the subscription
+			if model.CodeOf(err) != model.Unavailable { // a refusal would only be repeated
 				pause = p.node.Interval()
 			}
 		}

@@ -38,7 +38,7 @@ type Packet struct {
 	Size       int       // with the IP header; at least SmallSize
 	UDP        bool
 	TCP        bool // such a packet has no Size
-	AnswersTCP bool // the agent that has sent the probe; older ones do not
+	AnswersTCP bool // the sender is ready for TCP probes; a peer sends none before it has seen this
 	IsAnswer   bool
 }
 

@@ -16,7 +16,7 @@ type upStyle struct {
 	alwaysWaits       bool // for the rollout. Only --wait also waits for the verdict
 	buildsOnlyMissing bool
 	repeatsCompleted  bool
-	// migrations is the mode for services without one. It is empty for a server that does not know modes.
+	// migrations is the mode for services without one. It is empty for a command that stops no service.
 	migrations model.MigrationMode
 	// readsAsCompose has Docker Compose's rules for the files, such as for an environment variable without a value.
 	readsAsCompose bool

@@ -47,7 +47,6 @@ async function run(path: string, request: object): Promise<void> {
   const encoded = btoa(key).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   const socket = new WebSocket(await socketOf(path, key), [
     'muster-exec.2',
-    'muster-exec',
     ...(key ? [`muster-key.${encoded}`] : []), // a browser cannot set the header Authorization
   ]);
   socket.binaryType = 'arraybuffer';
@@ -56,12 +55,11 @@ async function run(path: string, request: object): Promise<void> {
     if (socket.readyState === WebSocket.OPEN) socket.send(Uint8Array.of(type, ...payload));
   };
   const sendJSON = (type: number, value: object): void => send(type, encoder.encode(JSON.stringify(value)));
-  const flows = (): boolean => socket.protocol === 'muster-exec.2';
 
   let typed = new Uint8Array();
   let allowed = 0; // bytes of input that the command accepts
   const flush = (): void => {
-    for (let n; (n = Math.min(typed.length, flows() ? allowed : longest, longest)) > 0; allowed -= n) {
+    for (let n; (n = Math.min(typed.length, allowed, longest)) > 0; allowed -= n) {
       send(stdin, typed.subarray(0, n));
       typed = typed.subarray(n);
     }
@@ -71,7 +69,7 @@ async function run(path: string, request: object): Promise<void> {
   socket.onopen = () => {
     const env = { TERM: 'xterm-256color' };
     socket.send(JSON.stringify({ ...request, env, terminal: true, rows: terminal.rows, columns: terminal.cols }));
-    if (flows()) sendJSON(credit, { bytes: window });
+    sendJSON(credit, { bytes: window });
     terminal.onResize(({ rows, cols }) => sendJSON(resize, { rows, columns: cols }));
     terminal.onData((text) => {
       const more = encoder.encode(text);
@@ -88,11 +86,11 @@ async function run(path: string, request: object): Promise<void> {
       ended = true;
       return note((JSON.parse(data) as { message: string }).message);
     }
-    if (data.byteLength === 0) return; // it only keeps the connection open
+    if (data.byteLength === 0) return; // a keep-alive of a leader of 0.13.0
     const [type, payload] = [new Uint8Array(data)[0], new Uint8Array(data, 1)];
     const json = <T>(): T => JSON.parse(new TextDecoder().decode(payload)) as T;
     if (type === stdout || type === stderr) {
-      terminal.write(payload, () => flows() && sendJSON(credit, { bytes: payload.length }));
+      terminal.write(payload, () => sendJSON(credit, { bytes: payload.length }));
     } else if (type === credit) {
       allowed += json<{ bytes: number }>().bytes;
       flush();

@@ -54,7 +54,7 @@ export function Load({ id }: { id: string }): ReactNode {
 interface GaugeProps {
   title: string;
   used?: number;
-  of?: number; // older agents do not report it
+  of?: number; // an agent need not report it
   format: (amount: number) => string;
 }
 

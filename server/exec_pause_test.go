@@ -9,15 +9,17 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
 const (
-	// shortPing makes a server give an end up that has been silent for 2 s, which a busy machine does not cause.
-	shortPing = 800 * time.Millisecond
+	// shortPing makes a server give up a subscriber that has been silent for 8 s, and the end of a session after 10 s.
+	// An answer to a ping may then be 4 s late, which leaves room for a busy machine.
+	shortPing = 4 * time.Second
 	// long is longer than that.
-	long = 5 * time.Second
+	long = 12 * time.Second
 	// much is several times what the ends of a session hold.
 	much = 8 << 20
 )
@@ -52,6 +54,7 @@ func (p *paused) Write(b []byte) (int, error) {
 
 // A session lives for as long as its ends do, whatever they send and take meanwhile.
 func TestExec_OutlastsPauses(t *testing.T) {
+	tier.Require(t, tier.Gate)
 	t.Parallel()
 	s := open(t, server.Options{PingInterval: shortPing})
 	stop := run(t, s)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -51,6 +52,17 @@ type fixture struct {
 // newFixture starts a server, and ends it and all of its connections after the test.
 func newFixture(t testing.TB, o transport.Options) *fixture {
 	t.Helper()
+	return newFixtureWith(t, o, httptest.NewServer)
+}
+
+// newFixtureInMemory is newFixture without sockets, which works in virtual time.
+func newFixtureInMemory(t testing.TB, o transport.Options) *fixture {
+	t.Helper()
+	return newFixtureWith(t, o, func(handler http.Handler) *httptest.Server { return httptest.NewTestServer(t, handler) })
+}
+
+func newFixtureWith(t testing.TB, o transport.Options, serve func(http.Handler) *httptest.Server) *fixture {
+	t.Helper()
 	if o.ShutdownOver == 0 {
 		o.ShutdownOver = time.Millisecond
 	}
@@ -67,7 +79,7 @@ func newFixture(t testing.TB, o transport.Options) *fixture {
 			return next(ctx)
 		}},
 	}), f.hub, o)
-	f.server = httptest.NewServer(f.handler)
+	f.server = serve(f.handler)
 	t.Cleanup(func() {
 		f.server.Close()
 		if err := f.handler.Shutdown(context.Background()); err != nil {
@@ -241,6 +253,7 @@ type client struct {
 func (f *fixture) dial() *client {
 	f.t.Helper()
 	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}, ReadBufferSize: 1024, WriteBufferSize: 1024, TLSClientConfig: f.trust()}
+	dialer.NetDialContext = f.server.Client().Transport.(*http.Transport).DialContext
 	ws, response, err := dialer.Dial(f.wsURL(), nil)
 	if err != nil {
 		f.t.Fatalf("dial: %v", err)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -408,18 +409,22 @@ func TestWebSocket_CompleteCancelsAnOperation(t *testing.T) {
 // The server closes a socket that answers no pings, and keeps one that does.
 func TestWebSocket_PingsEndADeadConnection(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, transport.Options{Ping: time.Second}) // long enough for a live one to answer on a busy machine
-	live := f.connect()
-	done := make(chan string)
-	go func() { done <- live.receive() }() // answers pings meanwhile
-	dead := f.connect()
-	dead.ws.SetPingHandler(func(string) error { return nil })
-	dead.expect(closedGoingAway + " No answer to pings")
-	within(t, "only the live connection", func() bool { return f.handler.Stats().Connections == 1 })
-	live.send(`{"type":"ping"}`)
-	if got := <-done; got != `{"type":"pong"}` {
-		t.Error(got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixtureInMemory(t, transport.Options{})
+		live := f.connect()
+		done := make(chan string)
+		go func() { done <- live.receive() }() // answers pings meanwhile
+		dead := f.connect()
+		dead.ws.SetPingHandler(func(string) error { return nil })
+
+		dead.expect(closedGoingAway + " No answer to pings")
+
+		within(t, "only the live connection", func() bool { return f.handler.Stats().Connections == 1 })
+		live.send(`{"type":"ping"}`)
+		if got := <-done; got != `{"type":"pong"}` {
+			t.Error(got)
+		}
+	})
 }
 
 // A shutdown closes each WebSocket as "going away" and leaves no subscription behind. A later connection gets the

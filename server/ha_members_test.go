@@ -161,7 +161,7 @@ func TestSeveral_Refusals(t *testing.T) {
 		"no TLS":          {func(o *server.Options) { o.TLS = false }, []string{"--listen 0.0.0.0:9000"}},
 		"a minute ahead":  {func(o *server.Options) { o.Now = late(time.Minute) }, []string{"are 1m0s apart", "synchronise both"}},
 		"a year behind":   {func(o *server.Options) { o.Now = late(-365 * 24 * time.Hour) }, []string{"compare the clocks"}},
-		"other settings":  {func(o *server.Options) { o.PruneAfter = time.Hour }, []string{"the leader's --prune-after"}},
+		"other settings":  {func(o *server.Options) { o.PruneAfter += time.Hour }, []string{"the leader's --prune-after"}},
 		"the same name":   {func(o *server.Options) { o.Several.Name = "S1" }, []string{"the name s1 belongs", "--server-name"}},
 		"another machine": {func(o *server.Options) { o.Several.Advertise = "192.0.2.1" }, []string{"loopback", "--advertise"}},
 		"only a vote":     {func(o *server.Options) { o.Several.Join, o.Several.VoteOnly = "", true }, []string{"requires --join-server"}},

@@ -86,15 +86,20 @@ func Open(ctx context.Context, deps Deps, opts Options, attach Attach) (*Control
 		return nil, fmt.Errorf("load the state: %w", err)
 	}
 	r.NodeSync.LoadStart()
-	if err := r.Commits.CommitNow(ctx, base.SystemActor, volumes.Upgrade); err != nil {
-		return nil, fmt.Errorf("record the owners of volumes: %w", err)
-	}
-	if err := r.Commits.CommitNow(ctx, base.SystemActor, services.ConvertMaintenances); err != nil {
-		return nil, fmt.Errorf("convert the maintenances of services: %w", err)
+	if err := r.Commits.CommitNow(ctx, base.SystemActor, upgradeRecords); err != nil {
+		return nil, fmt.Errorf("convert the records of an earlier release: %w", err)
 	}
 	r.Heartbeats.LoadNodes()
 	r.Commits.Accept()
 	return r, nil
+}
+
+// upgradeRecords converts what earlier releases have stored, and what a migration in SQL cannot convert.
+func upgradeRecords(v View, w *Writes) error {
+	if err := volumes.Upgrade(v, w); err != nil {
+		return err
+	}
+	return services.ConvertMaintenances(v, w)
 }
 
 // New returns the areas for a state that is loaded already and never changes, such as a past one.

@@ -27,7 +27,7 @@ func (u *upgrade) keepExclusiveApps() func() {
 	check(u.t, os.WriteFile(logins, []byte("ann:s3cr3t-of-ann\n"), 0o600))
 	common := []string{"deploy", "--type", "NANO", "--exclusive", "--stable-for", "100ms", "--drain-for", "100ms", "--wait"}
 	u.runReleased(append(common, "singleton", "--", "sleep", "3600")...)
-	u.runReleased(append(common, "ledger", "--volume", "ledger:/data", "--port", "8000", "--publish", "8082",
+	u.runReleased(append(common, "ledger", "--volume", "ledger:/data", "--port", "8000", "--publish", "8082:8000:public",
 		"--host", "ledger.internal,logins="+logins, "--", "sh", "-ec", serveRows)...)
 
 	site := &appSite{u.hosts}

@@ -27,6 +27,7 @@ const (
 	eighthRelease  = "3d51939"
 	ninthRelease   = "3186de8"
 	tenthRelease   = "875d536"
+	twelfthRelease = "7d14356"
 	lastRelease    = "" // stands for the commit of the baseline of internal/test/compat
 )
 
@@ -52,6 +53,11 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease) }
 
 // Stored data and running containers outlive an upgrade that skips releases.
+func TestUpgrade_FromTwelfthRelease(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root)
+	upgradeWithProject(t, twelfthRelease)
+}
+
 func TestUpgrade_FromTenthRelease(t *testing.T) {
 	tier.Require(t, tier.All, tier.Root)
 	upgradeWithProject(t, tenthRelease)

@@ -10,6 +10,6 @@ func downloadingTests() []string {
 		"TestUpgrade_FromThirdRelease", "TestUpgrade_FromFourthRelease",
 		"TestUpgrade_FromFifthRelease", "TestUpgrade_FromSixthRelease", "TestUpgrade_FromSeventhRelease",
 		"TestUpgrade_FromEighthRelease", "TestUpgrade_FromNinthRelease", "TestUpgrade_FromTenthRelease",
-		"TestNesting_Docker",
+		"TestUpgrade_FromTwelfthRelease", "TestNesting_Docker",
 	}
 }

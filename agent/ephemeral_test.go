@@ -97,6 +97,7 @@ func TestEphemeral_LeavesItsLogForFiveMinutes(t *testing.T) {
 }
 
 // A wrong command or setting fails on every node, so only failures to create the container are a problem of the node.
+// That problem expires, because the node gets no launches meanwhile.
 func TestEphemeral_RepeatedFailuresOfTheNodeAreItsProblem(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
@@ -107,7 +108,7 @@ func TestEphemeral_RepeatedFailuresOfTheNodeAreItsProblem(t *testing.T) {
 			for range launches {
 				w.cloud.launchEphemeral(command)
 			}
-			pass(30 * time.Second)
+			pass(21 * time.Second)
 			got := false
 			w.cloud.with(func() {
 				isProblem := func(c model.NodeConditionInput) bool { return c.Code == model.LaunchesFailing }
@@ -122,6 +123,9 @@ func TestEphemeral_RepeatedFailuresOfTheNodeAreItsProblem(t *testing.T) {
 		wantProblemAfter(3, nil, "no such program", false)
 		wantProblemAfter(3, model.Errorf(model.Forbidden, "the bind mount is not allowed"), "idle", false)
 		wantProblemAfter(2, fullDisk, "idle", false)
+		wantProblemAfter(1, fullDisk, "idle", true)
+		pass(20 * time.Second)
+		wantProblemAfter(0, fullDisk, "idle", false)
 		wantProblemAfter(1, fullDisk, "idle", true)
 		wantProblemAfter(1, nil, "idle", false)
 	})

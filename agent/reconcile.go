@@ -179,7 +179,7 @@ func (a *Agent) chooseSteps(
 			NewDisk:  len(group.Machines) == 0,
 		}
 		if next.StartsMachine() {
-			next.Wanted = group.Wanted
+			next.Wanted, next.Fetched = group.Wanted, a.state.fetched
 			next.Subnet = a.state.desired.Subnet
 			next.Epoch = a.state.desired.Epoch
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/steps"
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/model"
 )
 
 // runStep takes a step as soon as a slot is free, and then releases its disk; after a failure, it pauses first.
@@ -72,7 +73,39 @@ func (a *Agent) prepareStep(ctx context.Context, step steps.Step) bool {
 		a.awaitVolumes(ctx, step) &&
 		a.order.AwaitDependencies(ctx, step.Wanted) &&
 		(step.Verb != steps.Relaunch || a.disk.AwaitTurn(ctx, step.Wanted)) &&
-		a.traffic.AwaitConfinement(ctx, step.Wanted)
+		a.traffic.AwaitConfinement(ctx, step.Wanted) &&
+		a.awaitCaller(ctx, step)
+}
+
+// awaitCaller waits for the caller whose streams the command of a step is to get, and reports whether the step can
+// continue.
+func (a *Agent) awaitCaller(ctx context.Context, step steps.Step) bool {
+	if !step.StartsMachine() || !step.Wanted.Attach {
+		return true
+	}
+	soon, cancel := context.WithTimeout(ctx, time.Second) // the usual wait is not worth a report
+	defer cancel()
+	if a.sessions.AwaitCaller(soon, step.Machine) == nil {
+		return true
+	}
+	return a.downloadFor(ctx, step, "waiting for its caller to attach", func(ctx context.Context) error {
+		return a.sessions.AwaitCaller(ctx, step.Machine)
+	})
+}
+
+// launchMachine launches a machine, with the streams of its caller if it has one.
+func (a *Agent) launchMachine(ctx context.Context, step steps.Step) (driver.Status, error) {
+	spec, err := steps.SpecOf(step)
+	if err != nil {
+		return driver.Status{}, err
+	}
+	if err := a.checkAbilities(step.Wanted); err != nil {
+		return driver.Status{}, model.Errorf(model.Invalid, "%w", err)
+	}
+	if step.Wanted.Attach {
+		return a.sessions.LaunchAttached(ctx, spec)
+	}
+	return a.options.Driver.Launch(ctx, spec)
 }
 
 // callDriver performs the action of a step. If a launch cannot be attempted, the instance has failed. That is recorded,
@@ -102,14 +135,7 @@ func (a *Agent) callDriver(ctx, stepCtx context.Context, step steps.Step) error 
 		a.traffic.AwaitDirectory(ctx, step.Wanted)
 		launchCtx, cancel := context.WithTimeout(stepCtx, launchTimeout)
 		defer cancel()
-		spec, err := steps.SpecOf(step)
-		if err == nil {
-			err = a.checkAbilities(step.Wanted)
-		}
-		var status driver.Status
-		if err == nil {
-			status, err = a.options.Driver.Launch(launchCtx, spec)
-		}
+		status, err := a.launchMachine(launchCtx, step)
 		a.countLaunch(step, status, err)
 		return a.recordLaunch(stepCtx, step.Machine, err)
 	case steps.Relaunch:

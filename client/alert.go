@@ -42,6 +42,6 @@ func (c *Client) TestAlertTarget(ctx context.Context, name string) (problem stri
 
 // SilenceAlerts sets a silence, or ends it if the duration is 0.
 func (c *Client) SilenceAlerts(ctx context.Context, in model.SilenceAlertsInput) (*model.AlertSilence, error) {
-	answer, err := operations.SilenceAlerts(ctx, c.once, in)
+	answer, err := operations.SilenceAlerts(ctx, c.repeating, in)
 	return c.required(orZero(answer.SilenceAlerts).Silence, err)
 }

@@ -2,12 +2,16 @@ package client
 
 import (
 	"context"
+	"errors"
+	"net/http/httptrace"
 	"reflect"
+	"sync/atomic"
 	"time"
 
 	"github.com/Khan/genqlient/graphql"
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -17,6 +21,8 @@ type caller struct {
 	client       *Client
 	api          graphql.Client
 	repeats      bool // the operation is idempotent, and is retried while the server is UNAVAILABLE
+	isPatient    bool // a sent mutation waits for its answer, even if the client moves to another server
+	removes      bool // NOT_FOUND for a repetition means that the earlier attempt has succeeded
 	keepsPartial bool // after an error, the answer keeps the fields that the server has resolved
 }
 
@@ -25,6 +31,9 @@ var _ graphql.Client = caller{}
 // MakeRequest implements graphql.Client.
 func (c caller) MakeRequest(ctx context.Context, request *graphql.Request, response *graphql.Response) error {
 	if isMutation(request) {
+		if c.isPatient {
+			ctx = context.WithValue(ctx, patienceKey{}, true)
+		}
 		return c.mutate(ctx, request, response.Data)
 	}
 	return c.send(ctx, request, response.Data)
@@ -43,8 +52,16 @@ func (c caller) send(ctx context.Context, request *graphql.Request, answer any) 
 	}
 	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
 	var last error
+	var wasSent atomic.Bool
+	if isMutation(request) {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { wasSent.Store(true) }})
+	}
 	for try := uint(1); ; try++ {
+		mayBeDone := wasSent.Load()
 		err := c.attempt(ctx, request, answer)
+		if mayBeDone {
+			err = c.judgeRepetition(err)
+		}
 		if err == nil {
 			return nil
 		}
@@ -56,6 +73,29 @@ func (c caller) send(ctx context.Context, request *graphql.Request, answer any) 
 			return last
 		}
 	}
+}
+
+// judgeRepetition returns the result of a mutation that was repeated, because the answer to an attempt was lost.
+func (c caller) judgeRepetition(err error) error {
+	refusal, _ := errors.AsType[*model.Error](err)
+	switch code := model.CodeOf(err); {
+	case code == model.NotFound && c.removes:
+		return nil
+	case refusal != nil && (code == model.NotFound || code == model.Conflict):
+		noted := *refusal
+		noted.Message += " (an earlier attempt, which got no answer, may have done the work)"
+		return &noted
+	}
+	return err
+}
+
+// byID returns the caller for a mutation that asks for a state of an instance or a service. A name is never sent twice,
+// because a successor can take it between the attempts.
+func (c *Client) byID[ID ~string](id ID) caller {
+	if naming.IsInstanceID(string(id)) || naming.IsServiceID(string(id)) {
+		return c.repeating
+	}
+	return c.once
 }
 
 // attempt sends a request once, and reads its data into the struct to which answer points.

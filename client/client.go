@@ -65,6 +65,8 @@ type Client struct {
 	located         atomic.Pointer[url.URL] // the endpoint, once locate has found the API there
 	options         Options
 	once, repeating caller // for the operations that are sent once, and those that are safe to repeat
+	removing        caller // for those among the latter that delete something, and return no object
+	routine         caller // for the operations that an agent repeats by itself
 
 	documents documents
 	servers   servers
@@ -111,7 +113,9 @@ func New(o Options) (*Client, error) {
 		Client:  adapting{graphql.NewClient(endpoint.String(), doer{c}), &c.documents},
 		Timeout: o.Timeout,
 	}
-	c.once = caller{client: c, api: api}
+	c.once = caller{client: c, api: api, isPatient: true}
+	c.routine = caller{client: c, api: api}
+	c.removing = caller{client: c, api: api, repeats: true, removes: true}
 	c.repeating = caller{client: c, api: api, repeats: true}
 	return c, nil
 }

@@ -70,7 +70,7 @@ func (c *Client) Servers(ctx context.Context) ([]*model.Server, error) {
 
 // RemoveServer removes one of several servers. It returns CONFLICT if the others could not go on without it.
 func (c *Client) RemoveServer(ctx context.Context, name string) error {
-	_, err := operations.RemoveServer(ctx, c.once, name)
+	_, err := operations.RemoveServer(ctx, c.removing, name)
 	return err
 }
 

@@ -19,7 +19,7 @@ func (c *Client) FollowDirectory(
 
 // ReportDirectory confirms the update of the directory that has a mark, for a node's agent.
 func (c *Client) ReportDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) error {
-	_, err := operations.ReportDirectory(ctx, c.once, string(uid), incarnation, mark)
+	_, err := operations.ReportDirectory(ctx, c.routine, string(uid), incarnation, mark)
 	return err
 }
 

@@ -5,16 +5,23 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/url"
 	"strings"
+	"sync/atomic"
+	"syscall"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/model"
 )
 
-// ExecStreams are the streams of a command. Nil means no input, or discards the output.
+// ErrSessionLost is wrapped by the error of a session whose connection has ended before the result of its command.
+var ErrSessionLost = errors.New("the connection to the command was lost")
+
+// ExecStreams are the streams of a command. Nil means no input, or discards the output. An error of a stream ends the
+// session, and becomes its error. So the command never takes an input that could not be read for a complete one.
 type ExecStreams struct {
 	Stdin  io.Reader // read until the command ends, without waiting for a blocked Read
 	Stdout io.Writer // with a terminal, all of its output
@@ -34,6 +41,17 @@ func (c *Client) Exec(ctx context.Context, id model.InstanceID, request model.Ex
 	return c.runSession(ctx, ws, request, streams)
 }
 
+// Attach gives streams to the command of a PROVISIONING instance that was launched with Attach, and returns the exit
+// code after all output. If ctx ends or the connection is lost before the end of Stdin, the command is killed. After
+// that end, it continues, and its output goes only to the log. The errors are those of Exec.
+func (c *Client) Attach(ctx context.Context, id model.InstanceID, streams ExecStreams) (model.ExecExited, error) {
+	ws, err := c.dialExec(ctx, "/exec/attach/", string(id))
+	if err != nil {
+		return model.ExecExited{}, explainMissingRoute(err)
+	}
+	return c.runSession(ctx, ws, model.ExecRequest{Attach: true}, streams)
+}
+
 // runSession sends a request, relays its streams and closes the WebSocket.
 func (c *Client) runSession(
 	ctx context.Context, ws *websocket.Conn, request model.ExecRequest, streams ExecStreams,
@@ -47,7 +65,7 @@ func (c *Client) runSession(
 		return model.ExecExited{}, c.unreachable(err)
 	}
 	_ = conn.grant(execWindow) // an error also ends the queue
-	s := &execCaller{client: c, conn: conn, streams: streams}
+	s := &execCaller{conn: conn, streams: streams, outlivesSession: request.Attach}
 	if streams.Stdin != nil {
 		go s.send() // ends with the connection
 	} else {
@@ -87,9 +105,10 @@ func (c *Client) dialExec(ctx context.Context, route, id string) (*websocket.Con
 
 // execCaller is the caller's side of a session.
 type execCaller struct {
-	client  *Client
-	conn    *execConn
-	streams ExecStreams
+	conn            *execConn
+	streams         ExecStreams
+	outlivesSession bool                  // a lost connection need not kill the command
+	inputError      atomic.Pointer[error] // why Stdin could not be read
 }
 
 // receive reads the output until the command ends.
@@ -97,7 +116,7 @@ func (s *execCaller) receive() (exited model.ExecExited, err error) {
 	for {
 		part, err := s.conn.queue.take()
 		if err != nil {
-			return exited, s.client.ended(err)
+			return exited, s.explainEnd(err)
 		}
 		switch part.kind {
 		case model.ExecStdout:
@@ -138,20 +157,25 @@ func refusal(message []byte) error {
 	return &model.Error{Code: said.Code, Message: said.Message}
 }
 
-// ended converts the end of a session without an exit code to an error.
-func (c *Client) ended(err error) error {
+// explainEnd converts the end of a session without an exit code to an error.
+func (s *execCaller) explainEnd(err error) error {
+	if failed := s.inputError.Load(); failed != nil {
+		return fmt.Errorf("the input could not be read to its end: %w", *failed)
+	}
 	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known // reported by the server
 	}
+	code, cause := model.Unavailable, err.Error()
 	if closed, ok := errors.AsType[*websocket.CloseError](err); ok {
-		code := model.Unavailable
+		cause = cmp.Or(closed.Text, "the server or a proxy closed the connection")
 		if closed.Code == 4403 {
 			code = model.Forbidden
 		}
-		return model.Errorf(code, "the connection to the command was lost, and it was killed: %s",
-			cmp.Or(closed.Text, "the server or a proxy closed the connection"))
 	}
-	return c.unreachable(err)
+	if s.outlivesSession {
+		return model.Errorf(code, "%w: %s", ErrSessionLost, cause)
+	}
+	return model.Errorf(code, "%w, and it was killed: %s", ErrSessionLost, cause)
 }
 
 // send sends the input until it or the command ends.
@@ -162,8 +186,14 @@ func (s *execCaller) send() {
 		if _, lost := s.conn.send(model.ExecStdin, buffer[:n]); lost != nil {
 			return
 		}
-		if err != nil {
+		isClosed := errors.Is(err, syscall.EBADF) // as nohup leaves the input
+		if errors.Is(err, io.EOF) || isClosed {
 			_ = s.conn.write(model.ExecEOF, nil)
+			return
+		}
+		if err != nil {
+			s.inputError.Store(&err)
+			_ = s.conn.ws.Close()
 			return
 		}
 	}

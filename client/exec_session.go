@@ -12,8 +12,8 @@ import (
 )
 
 // ServeExec connects an agent to a session, calls run with the caller's streams and reports the exit code. It returns
-// when this is done or the caller has disconnected, which cancels run's context. The reader of Stdin ends with the
-// input.
+// when this is done or the caller has disconnected, which cancels run's context. Stdin returns io.EOF only if the
+// caller has ended the input, and another error if the input was cut off.
 func (c *Client) ServeExec(ctx context.Context, session string, run func(context.Context, ExecStreams) model.ExecExited) error {
 	ws, err := c.dialExec(ctx, "/exec/sessions/", session)
 	if err != nil {
@@ -77,14 +77,18 @@ type execInput struct {
 func (i *execInput) Read(b []byte) (int, error) {
 	for len(i.rest) == 0 && !i.ended {
 		part, err := i.conn.queue.take()
-		i.rest, i.ended = part.payload, err != nil || part.kind == model.ExecEOF
+		if err != nil {
+			return 0, errExecOver
+		}
+		i.rest, i.ended = part.payload, part.kind == model.ExecEOF
 	}
 	if len(i.rest) == 0 {
 		return 0, io.EOF
 	}
 	n := copy(b, i.rest)
 	i.rest = i.rest[n:]
-	return n, i.conn.grant(n)
+	_ = i.conn.grant(n) // an error also ends the queue
+	return n, nil
 }
 
 // Close unblocks Read. Further input is discarded.

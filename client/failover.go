@@ -236,14 +236,25 @@ func rewind(request *http.Request) bool {
 	return err == nil
 }
 
+// patienceKey marks the context of a mutation that cannot be repeated.
+type patienceKey struct{}
+
 // sendWatched sends a request, and aborts it if the client moves before the response begins. A response that
 // has begun is aborted only if it stalls, because a server that shuts down still completes it.
+//
+// A mutation that cannot be repeated is never aborted once it was sent. Its server may only be slow, and the answer may
+// be the only copy of a new secret.
 func (c *Client) sendWatched(stay context.Context, request *http.Request) (_ *http.Response, sent bool, err error) {
 	var connected atomic.Bool
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(request.Context(), &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}))
-	stop := c.suspect(stay, suspectAfter, func() { cancel(errMoved) })
+	isPatient := request.Context().Value(patienceKey{}) != nil
+	stop := c.suspect(stay, suspectAfter, func() {
+		if !isPatient || !connected.Load() {
+			cancel(errMoved)
+		}
+	})
 	response, err := c.httpClient().Do(request.WithContext(ctx))
 	stop()
 	if err != nil {

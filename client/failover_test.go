@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,6 +24,8 @@ type oneOfTwo struct {
 	*httptest.Server
 	names     *string
 	frozen    atomic.Bool
+	thawed    chan struct{} // closing it lets the frozen requests continue
+	answer    atomic.Value  // of string; default: a success
 	mutations atomic.Int64
 }
 
@@ -37,18 +40,22 @@ func (s *oneOfTwo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 	}
 	if s.frozen.Load() {
-		<-r.Context().Done()
-		panic(http.ErrAbortHandler) // a return would send an empty answer, which can overtake the client's timeout
+		select {
+		case <-s.thawed:
+		case <-r.Context().Done():
+			panic(http.ErrAbortHandler) // a return would send an empty answer, which can overtake the client's timeout
+		}
 	}
 	w.Header().Set(model.ServersHeader, *s.names)
-	fmt.Fprint(w, `{"data":{"removeServer":{"revision":1}}}`)
+	answer, _ := s.answer.Load().(string)
+	fmt.Fprint(w, cmp.Or(answer, `{"data":{"removeServer":{"revision":1}}}`))
 }
 
 func TestFailover(t *testing.T) {
 	ca := newCA(t, time.Now())
 	pair := func(t *testing.T, o client.Options) (a, b *oneOfTwo, c *client.Client) {
 		var names string
-		a, b = &oneOfTwo{names: &names}, &oneOfTwo{names: &names}
+		a, b = &oneOfTwo{names: &names, thawed: make(chan struct{})}, &oneOfTwo{names: &names}
 		for _, s := range []*oneOfTwo{a, b} {
 			s.Server = httptest.NewUnstartedServer(s)
 			s.TLS = certificate(t, ca, time.Now())
@@ -81,12 +88,35 @@ func TestFailover(t *testing.T) {
 			t.Errorf("it has learned %v", learned)
 		}
 	})
-	t.Run("a call that was sent is not repeated", func(t *testing.T) {
+	t.Run("a sent call that cannot be repeated waits for its slow server", func(t *testing.T) {
 		a, b, c := pair(t, client.Options{Timeout: time.Minute})
 		a.frozen.Store(true)
-		err := c.RemoveServer(t.Context(), "x")
-		if model.CodeOf(err) != model.Unavailable || b.mutations.Load() != 0 || !strings.HasPrefix(c.URL(), b.URL) {
-			t.Errorf("%v, after %d calls of the second server, at %s", err, b.mutations.Load(), c.URL())
+		a.answer.Store(`{"data":{"removeSecret":{"secret":{"name":"x"}}}}`)
+		answered := make(chan error)
+		go func() {
+			_, err := c.RemoveSecret(t.Context(), "x")
+			answered <- err
+		}()
+
+		for tick := time.Tick(10 * time.Millisecond); !strings.HasPrefix(c.URL(), b.URL); {
+			<-tick
+		}
+		close(a.thawed)
+
+		if err := <-answered; err != nil || b.mutations.Load() != 0 {
+			t.Errorf("%v, after %d calls of the second server", err, b.mutations.Load())
+		}
+	})
+	t.Run("a sent removal is repeated, and may find its work done", func(t *testing.T) {
+		a, b, c := pair(t, client.Options{Timeout: time.Minute})
+		a.frozen.Store(true)
+		b.answer.Store(`{"errors":[{"message":"there is no such server","extensions":{"code":"NOT_FOUND"}}]}`)
+
+		if err := c.RemoveServer(t.Context(), "x"); err != nil || b.mutations.Load() != 1 {
+			t.Errorf("%v, after %d calls of the second server", err, b.mutations.Load())
+		}
+		if err := c.RemoveServer(t.Context(), "x"); model.CodeOf(err) != model.NotFound {
+			t.Errorf("a first attempt returns %v, want NOT_FOUND", err)
 		}
 	})
 	t.Run("a download that stalls ends after the client has moved", func(t *testing.T) {

@@ -28,6 +28,19 @@ func (c *Client) Instance(ctx context.Context, id model.InstanceID) (*Instance, 
 	return found(answer.Instance, err, noInstance, id)
 }
 
+// LatestInstance is Instance, but takes the newest terminated instance if no living one has the name.
+func (c *Client) LatestInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
+	living, err := c.Instance(ctx, id)
+	if code := model.CodeOf(err); code != model.NotFound && code != model.Conflict {
+		return living, err
+	}
+	// A second request, so that the first works with a server of the last release.
+	if answer, _ := operations.LatestInstance(ctx, c.repeating, string(id)); answer.Instance != nil {
+		return answer.Instance, nil
+	}
+	return nil, err
+}
+
 // Instances returns a page of instances, sorted by number. A nil filter matches all.
 func (c *Client) Instances(ctx context.Context, filter *model.InstanceFilter, page model.PageInput) (*InstanceConnection, error) {
 	answer, err := operations.ListInstances(ctx, c.repeating, filter, page.First, page.After, page.OrderBy)
@@ -82,7 +95,7 @@ func (c *Client) StartInstance(ctx context.Context, id model.InstanceID) (*Insta
 
 // StopInstance stops an instance. It keeps its id and its disk.
 func (c *Client) StopInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	answer, err := operations.StopInstance(ctx, c.once, string(id))
+	answer, err := operations.StopInstance(ctx, c.byID(id), string(id))
 	return c.required(orZero(answer.StopInstance).Instance, err)
 }
 
@@ -94,7 +107,7 @@ func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Ins
 
 // TerminateInstance terminates an instance and deletes its disk.
 func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	answer, err := operations.TerminateInstance(ctx, c.once, string(id))
+	answer, err := operations.TerminateInstance(ctx, c.byID(id), string(id))
 	return c.required(orZero(answer.TerminateInstance).Instance, err)
 }
 
@@ -121,14 +134,14 @@ func (c *Client) AdoptInstance(ctx context.Context, id model.InstanceID) (*Insta
 
 // LabelInstance changes labels of an instance.
 func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*Instance, error) {
-	answer, err := operations.LabelInstance(ctx, c.once, input)
+	answer, err := operations.LabelInstance(ctx, c.byID(input.ID), input)
 	return c.required(orZero(answer.LabelInstance).Instance, err)
 }
 
 // UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
 // fit on its node; CONFLICT: the instance belongs to an app or a job.
 func (c *Client) UpdateInstance(ctx context.Context, input model.UpdateInstanceInput) (*Instance, error) {
-	answer, err := operations.UpdateInstance(ctx, c.once, input)
+	answer, err := operations.UpdateInstance(ctx, c.byID(input.ID), input)
 	return c.required(orZero(answer.UpdateInstance).Instance, err)
 }
 

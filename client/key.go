@@ -47,7 +47,7 @@ func (c *Client) CreateAccessKey(ctx context.Context, input model.CreateAccessKe
 
 // RevokeAccessKey revokes a key permanently and closes its connections.
 func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKey, error) {
-	answer, err := operations.RevokeAccessKey(ctx, c.once, string(id))
+	answer, err := operations.RevokeAccessKey(ctx, c.repeating, string(id))
 	return c.required(orZero(answer.RevokeAccessKey).AccessKey, err)
 }
 

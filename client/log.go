@@ -138,7 +138,7 @@ func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnati
 
 // AnswerAgentRequest sends the response to such a request. wanted reports whether the requester still waited for it.
 func (c *Client) AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error) {
-	answer, err := operations.AnswerAgentRequest(ctx, c.once, input)
+	answer, err := operations.AnswerAgentRequest(ctx, c.routine, input)
 	result, err := c.required(answer.AnswerAgentRequest, err)
 	return orZero(result).Wanted, err
 }

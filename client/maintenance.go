@@ -20,7 +20,7 @@ type (
 // service is a replica, the input doesn't acknowledge a risk, or an end has ended nothing while another maintenance
 // covers a service of the target.
 func (c *Client) SetMaintenance(ctx context.Context, input model.SetMaintenanceInput) (*MaintenanceResult, error) {
-	answer, err := operations.SetMaintenance(ctx, c.once, input)
+	answer, err := operations.SetMaintenance(ctx, c.repeating, input)
 	return c.required(answer.SetMaintenance, err)
 }
 

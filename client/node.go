@@ -41,26 +41,26 @@ func (c *Client) AllNodes(ctx context.Context, filter *model.NodeFilter) iter.Se
 
 // CordonNode stops placing new instances on a node (id or uid). reason is recorded in the change log.
 func (c *Client) CordonNode(ctx context.Context, id, reason string) (*Node, error) {
-	answer, err := operations.CordonNode(ctx, c.once, id, reason)
+	answer, err := operations.CordonNode(ctx, c.repeating, id, reason)
 	return c.required(orZero(answer.CordonNode).Node, err)
 }
 
 // DrainNode cordons a node and waits for its instances to end. At the deadline, the rest is stopped. UncordonNode
 // cancels it.
 func (c *Client) DrainNode(ctx context.Context, input model.DrainNodeInput) (*Node, error) {
-	answer, err := operations.DrainNode(ctx, c.once, input)
+	answer, err := operations.DrainNode(ctx, c.repeating, input)
 	return c.required(orZero(answer.DrainNode).Node, err)
 }
 
 // LabelNode changes the labels of a node (id or uid).
 func (c *Client) LabelNode(ctx context.Context, input model.LabelInput) (*Node, error) {
-	answer, err := operations.LabelNode(ctx, c.once, input)
+	answer, err := operations.LabelNode(ctx, c.repeating, input)
 	return c.required(orZero(answer.LabelNode).Node, err)
 }
 
 // UncordonNode allows new instances on a node (id or uid) again.
 func (c *Client) UncordonNode(ctx context.Context, id string) (*Node, error) {
-	answer, err := operations.UncordonNode(ctx, c.once, id)
+	answer, err := operations.UncordonNode(ctx, c.repeating, id)
 	return c.required(orZero(answer.UncordonNode).Node, err)
 }
 

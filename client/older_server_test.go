@@ -147,7 +147,9 @@ func TestAgentOperations_OfTheLastReleaseAreAccepted(t *testing.T) {
 // may send a new field only when the server asks for it, or one release after servers have learnt it.
 func TestAgentInputs_AreKnownToTheLastRelease(t *testing.T) {
 	// For each new field, such as "HeartbeatInput.load": why the agent never sends it to the last release.
-	neverSentToLastRelease := map[string]string{}
+	neverSentToLastRelease := map[string]string{
+		"InstanceReportInput.record": "it repeats that of an assignment, which has one only after all servers were upgraded",
+	}
 
 	released := releasedSchema(t)
 	schema, present := presentOperations(t)

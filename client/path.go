@@ -16,7 +16,7 @@ func (c *Client) NodePaths(ctx context.Context, id string) ([]model.NodePath, er
 
 // ReportPaths sends the results of a node's probes, for its agent.
 func (c *Client) ReportPaths(ctx context.Context, input model.ReportPathsInput) error {
-	_, err := operations.ReportPaths(ctx, c.once, input)
+	_, err := operations.ReportPaths(ctx, c.routine, input)
 	return err
 }
 

@@ -32,13 +32,13 @@ func (c *Client) AllProjects(ctx context.Context) iter.Seq2[*Project, error] {
 
 // CloseProject closes a project. It returns CONFLICT if the node of one of its instances has no filter.
 func (c *Client) CloseProject(ctx context.Context, name string) (*Project, error) {
-	answer, err := operations.CloseProject(ctx, c.once, name)
+	answer, err := operations.CloseProject(ctx, c.repeating, name)
 	return c.required(orZero(answer.CloseProject).Project, err)
 }
 
 // OpenProject lets every instance connect to a project.
 func (c *Client) OpenProject(ctx context.Context, name string) (*Project, error) {
-	answer, err := operations.OpenProject(ctx, c.once, name)
+	answer, err := operations.OpenProject(ctx, c.repeating, name)
 	return c.required(orZero(answer.OpenProject).Project, err)
 }
 

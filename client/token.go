@@ -28,6 +28,6 @@ func (c *Client) CreateJoinToken(ctx context.Context, input model.CreateJoinToke
 
 // RevokeJoinToken revokes a token and returns its last state. Nodes that joined with it stay.
 func (c *Client) RevokeJoinToken(ctx context.Context, id model.TokenID) (*JoinToken, error) {
-	answer, err := operations.RevokeJoinToken(ctx, c.once, string(id))
+	answer, err := operations.RevokeJoinToken(ctx, c.repeating, string(id))
 	return c.required(orZero(answer.RevokeJoinToken).JoinToken, err)
 }

@@ -68,7 +68,7 @@ func (c *Client) RecoverApp(ctx context.Context, input model.RecoverAppInput) (*
 func (c *Client) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
 ) (*model.VolumeRecord, error) {
-	answer, err := operations.ScheduleVolumeBackups(ctx, c.once, name, every)
+	answer, err := operations.ScheduleVolumeBackups(ctx, c.repeating, name, every)
 	return orZero(answer.ScheduleVolumeBackups).Record, err
 }
 

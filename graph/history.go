@@ -75,7 +75,7 @@ func (stateResolver) Nodes(
 }
 
 func (stateResolver) Instance(ctx context.Context, s *model.PastState, id string) (*model.Instance, error) {
-	return queryOf(s).Instance(ctx, id)
+	return queryOf(s).Instance(ctx, id, nil)
 }
 
 func (stateResolver) Instances(

@@ -8,9 +8,12 @@ import (
 	"github.com/muster-cloud/muster/server/core/fleet"
 )
 
-func (r *queryResolver) Instance(ctx context.Context, id string) (*model.Instance, error) {
+func (r *queryResolver) Instance(ctx context.Context, id string, orLatest *bool) (*model.Instance, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, err
+	}
+	if orLatest != nil && *orLatest {
+		return r.registry.Seen(ctx).FindLatestInstance(id)
 	}
 	return r.registry.Seen(ctx).FindInstance(id)
 }

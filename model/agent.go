@@ -152,6 +152,13 @@ type Assignment struct {
 	Nesting bool
 	// Ephemeral reports that the node must not start the instance a second time, and keeps its log for EphemeralLogTTL.
 	Ephemeral bool
+	// Attach reports that the command starts only when a session has brought its streams; see ExecRequest.Attach.
+	Attach bool
+	// Lifetime is the time from now until the node must stop the instance; 0: no limit, or it has been launched.
+	Lifetime time.Duration
+	// Record is a text that the node stores at the launch and repeats in its reports; empty: none. It tells a server
+	// that was restored from a backup what kind of instance it has found.
+	Record string
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.
@@ -248,6 +255,8 @@ type InstanceReportInput struct {
 	UserDataStatus *UserDataStatus `json:"userDataStatus,omitempty"`
 	// UserDataFailedUnit is the systemd unit in which the user data has failed.
 	UserDataFailedUnit string `json:"userDataFailedUnit,omitempty"`
+	// Record is that of the assignment from which the machine was launched.
+	Record string `json:"record,omitempty"`
 }
 
 func checkReports(reports []InstanceReportInput) error {
@@ -263,6 +272,7 @@ func checkReports(reports []InstanceReportInput) error {
 			CheckText("instances.addr", m.Addr, MaxNameBytes),
 			CheckText("instances.baseImage", m.BaseImage, imageref.MaxBytes),
 			CheckText("instances.capabilityMask", m.CapabilityMask, MaxNameBytes),
+			CheckText("instances.record", m.Record, MaxRecordBytes),
 			checkCapabilities("instances.addedCapabilities", m.AddedCapabilities),
 			checkDigestIfAny("instances.imageDigest", m.ImageDigest),
 			checkMountsWithRoot("instances.volumes", m.Volumes),

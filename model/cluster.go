@@ -228,7 +228,8 @@ const (
 	DNSFlood = "DNS_FLOOD"
 	// CannotLaunch: the machine lacks something that every instance needs. The node gets no new instances.
 	CannotLaunch = "CANNOT_LAUNCH"
-	// LaunchesFailing: the node has failed to create the containers of several ephemeral instances in a row.
+	// LaunchesFailing: the node has failed to create the containers of several ephemeral instances in a row. It gets no
+	// new instances until the condition expires.
 	LaunchesFailing = "LAUNCHES_FAILING"
 	// FilesWithheld: the changes of a bind mount were not applied, because services wrote to those files after the
 	// plan. Object is the instance.

@@ -55,6 +55,10 @@ const (
 	FeatureVolumeChoice = "volume-choice"
 	// FeatureEphemeral is advertised by agents that apply Assignment.Ephemeral.
 	FeatureEphemeral = "ephemeral"
+	// FeatureAttach is advertised by agents that apply Assignment.Attach and ExecRequest.Attach.
+	FeatureAttach = "attach"
+	// FeatureLaunchPauses means that the condition LAUNCHES_FAILING expires. Older agents end it only with a launch.
+	FeatureLaunchPauses = "launch-pauses"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -69,6 +73,7 @@ func Features() []string {
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
 		FeatureCloneKeys, FeatureVolumeKeys, FeatureVolumeChoice, FeatureSystemContainers, FeatureEphemeral,
+		FeatureLaunchPauses,
 	)
 	slices.Sort(features)
 	return features

@@ -117,6 +117,8 @@ type Instance struct {
 	RestartAt *time.Time `gorm:"column:restart_at" json:"restartAt,omitempty"`
 	// Restarts counts the automatic starts since the instance last ran steadily or was started on request.
 	Restarts int `gorm:"column:restarts" json:"restarts,omitempty"`
+	// SettlesAfter is the time for which an instance in a crash loop has to run to end that loop; 0: it is in none.
+	SettlesAfter time.Duration `gorm:"column:settles_after" json:"settlesAfter,omitempty"`
 	// StopGrace is the time between the request to stop and the kill; nil: the default of its node.
 	StopGrace *time.Duration `gorm:"column:stop_grace;serializer:json" json:"stopGrace,omitempty"`
 	// Protected reports that the instance cannot be terminated.
@@ -139,6 +141,11 @@ type Instance struct {
 	MaxLifetime *time.Duration `gorm:"column:max_lifetime;serializer:json" json:"maxLifetime,omitempty"`
 	// ExpiresAt is the end of MaxLifetime. It is nil without a limit, and until the instance has a node.
 	ExpiresAt *time.Time `gorm:"column:expires_at" json:"expiresAt,omitempty"`
+	// TakesTurnsAt has the volumes and host paths for which an ephemeral instance waits in the queue while another one
+	// writes there. It is shared between copies.
+	TakesTurnsAt []string `gorm:"column:takes_turns_at;serializer:json" json:"takesTurnsAt,omitempty"`
+	// Attach reports that the command of an ephemeral instance waits for a caller, and has the caller's streams.
+	Attach bool `gorm:"column:attach" json:"attach,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
@@ -354,6 +361,7 @@ type LaunchInstanceInput struct {
 
 	Ephemeral   bool           `json:"ephemeral,omitempty"`   // see Instance.Ephemeral
 	MaxLifetime *time.Duration `json:"maxLifetime,omitempty"` // needs Ephemeral; nil: no limit
+	Attach      bool           `json:"attach,omitempty"`      // needs Ephemeral; see Instance.Attach
 
 	Acknowledge []string `json:"acknowledge,omitempty"`
 }

@@ -8,6 +8,8 @@ import (
 const (
 	// EphemeralLogTTL is the time for which a node keeps the log of an ephemeral instance that it has removed.
 	EphemeralLogTTL = 5 * time.Minute
+	// AttachWait is the time for which a node that is ready to launch an instance with Attach waits for its caller.
+	AttachWait = time.Minute
 	// longestLifetime limits LaunchInstanceInput.MaxLifetime.
 	longestLifetime = 365 * 24 * time.Hour
 )
@@ -29,6 +31,10 @@ func (in *LaunchInstanceInput) validateEphemeral() error {
 	}
 	const keepsNoRoot = "an ephemeral instance keeps no root file system; mount a volume for its data"
 	switch {
+	case in.Attach && !in.Ephemeral:
+		return InvalidField("attach", "only an ephemeral instance can have a caller; make it ephemeral, or follow its log")
+	case in.Attach && in.IfMissing:
+		return InvalidField("ifMissing", "a caller can attach only to a new instance; leave it out")
 	case !in.Ephemeral:
 		return nil
 	case in.Persistent:

@@ -52,6 +52,8 @@ const (
 	BecauseLifetimeExpired ReasonCode = "LIFETIME_EXPIRED"
 	// BecauseQueueTimeout: no node had capacity for an ephemeral instance within its `queueTimeout`.
 	BecauseQueueTimeout ReasonCode = "QUEUE_TIMEOUT"
+	// BecauseQueued: an ephemeral instance waits its turn: a healthy node can take it when others have ended.
+	BecauseQueued ReasonCode = "QUEUED"
 	// BecauseInstanceLost: an ephemeral instance was lost with its node, or the result of its command is unknown.
 	BecauseInstanceLost ReasonCode = "INSTANCE_LOST"
 	// BecauseMountsUnknown: the server was restored, and the instance's volumes may have changed since that backup.

@@ -190,7 +190,7 @@ func TestSeveral_ADamagedDatabaseIsNoReasonForASecondCluster(t *testing.T) {
 	says(t, err, "second cluster")
 
 	c.write("web", 1)
-	check(t, c.remove("s2"))
+	check(t, c.api.RemoveServer(t.Context(), "s2"))
 	c.join("s2")
 	c.settle()
 	c.equalRows("s1", "s2")

@@ -68,14 +68,14 @@ func TestSeveral_RemoveAndReplace(t *testing.T) {
 	c.write("web", 3)
 	c.stop("s3")
 	c.risks("the loss of one more server")
-	says(t, c.remove("s2"), "all writes would stop", "start s3", "remove the lost ones first")
+	says(t, c.api.RemoveServer(t.Context(), "s2"), "all writes would stop", "start s3", "remove the lost ones first")
 	says(t, c.api.RemoveServer(ctx, "s9"), `there is no server "s9"`)
 	wiped := c.options("s3")
 	wiped.Several.Join = c.invitation(true)
 	says(t, c.start(wiped), "the name s3 belongs to", "muster server remove s3")
 
 	former := c.all["s3"].o
-	check(t, c.remove("s3"))
+	check(t, c.api.RemoveServer(t.Context(), "s3"))
 	c.risks("with two servers, the follower cannot take over")
 	check(t, c.start(wiped)) // the refusal has not used the token
 	c.settle()
@@ -87,14 +87,14 @@ func TestSeveral_RemoveAndReplace(t *testing.T) {
 
 	for left := 2; left > 0; left-- { // the leader, of three and of two
 		leader := c.settle()
-		check(t, c.remove(leader))
+		check(t, c.api.RemoveServer(t.Context(), leader))
 		says(t, c.all[leader].end(t), leader+" was removed")
 		if c.settle(); len(c.list()) != left {
 			t.Fatalf("the servers are %v", c.list())
 		}
 		c.has("web", 3)
 	}
-	says(t, c.remove(c.settle()), "no other server has all data")
+	says(t, c.api.RemoveServer(t.Context(), c.settle()), "no other server has all data")
 	c.risks("")
 	c.join("s4")
 	c.equalRows(c.settle(), "s4")

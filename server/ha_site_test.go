@@ -129,23 +129,6 @@ func (c *several) restart(name string) { c.t.Helper(); check(c.t, c.start(c.all[
 
 func (c *several) stop(name string) { c.all[name].stop(c.t) }
 
-// remove removes a server, and repeats the request if its answer is lost. That happens on a busy machine, because the
-// client leaves a server that is silent for a second.
-func (c *several) remove(name string) (err error) {
-	c.t.Helper()
-	wasLost := false
-	eventually(c.t, "the removal of "+name+" is answered", func() bool {
-		err = c.api.RemoveServer(c.t.Context(), name)
-		isLost := err != nil && strings.Contains(err.Error(), "may or may not have happened")
-		wasLost = wasLost || isLost
-		return !isLost
-	})
-	if wasLost && model.CodeOf(err) == model.NotFound {
-		return nil
-	}
-	return err
-}
-
 func (m *member) stop(t *testing.T) {
 	if m.cancel != nil {
 		m.cancel()

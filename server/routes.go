@@ -41,6 +41,7 @@ func (t *leaderTerm) routes() []route {
 		{"POST /volume-copies/{job}", model.ForNode, t.files.RelayVolumeCopies()},
 		{"GET /backup", model.ForAdmin, t.backups.Download(routeauth.WholeCluster)},
 		{"GET /exec/{instance}", model.ForOperator, t.execs.CallerHandler(exec.InInstance)},
+		{"GET /exec/attach/{instance}", model.ForOperator, t.execs.CallerHandler(exec.ToInstance)},
 		{"GET /exec/services/{service}", model.ForOperator, t.execs.CallerHandler(exec.InService)},
 		{"GET /exec/volumes/{volume}", model.ForOperator, t.execs.CallerHandler(exec.ToVolume)},
 		{"GET /forward/{instance}", model.ForOperator, t.execs.CallerHandler(exec.ToPort)},

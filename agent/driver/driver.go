@@ -75,6 +75,12 @@ type Spec struct {
 	Nesting bool `json:"nesting,omitempty"`
 	// Ephemeral reports that its command must run at most once.
 	Ephemeral bool `json:"ephemeral,omitempty"`
+	// Lifetime is the time from the launch until the machine is stopped, also without an agent; 0: no limit. It is killed
+	// after the StopGrace of its Runtime, or else after LifetimeGrace.
+	Lifetime      time.Duration `json:"lifetime,omitempty"`
+	LifetimeGrace time.Duration `json:"lifetimeGrace,omitempty"`
+	// Record is that of the assignment.
+	Record string `json:"record,omitempty"`
 }
 
 // Status describes a machine and its state.
@@ -98,7 +104,7 @@ type Status struct {
 	Graceful bool `json:"graceful,omitempty"`
 	// ReasonCode is the code of Reason. A driver that leaves it empty has to use the sentences of package nspawn.
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
-	// NotCreated reports that the launch failed before the container existed, so that its command was never tried.
+	// NotCreated reports that the node has failed to create the container, for another reason than its mounts or limits.
 	NotCreated bool `json:"notCreated,omitempty"`
 	// Booting reports that the systemd of a Running machine has not completed the boot. Watch sends its end.
 	Booting bool `json:"booting,omitempty"`

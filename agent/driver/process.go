@@ -174,6 +174,21 @@ type Exec interface {
 	Exec(ctx context.Context, spec ExecSpec, streams Streams) (Exit, error)
 }
 
+// Attacher is the optional ability to give the command of a machine the streams of a caller.
+type Attacher interface {
+	// LaunchAttached is Launch for a machine that has a command and does not boot. The output goes to the streams at
+	// their pace, and also to the log. Unless there is an error, the caller must call Wait.
+	LaunchAttached(ctx context.Context, spec Spec, streams Streams) (Status, Attachment, error)
+}
+
+// Attachment is the connection between the command of a machine and the streams of a caller.
+type Attachment interface {
+	// Wait returns how the command has ended, after all output was written. If the command cannot be started, Exit has a
+	// Failure. An error means that something else than the command has ended the machine, or that ctx or a stream has
+	// ended first. In the last two cases the command is killed if its input is incomplete, and otherwise continues.
+	Wait(ctx context.Context) (Exit, error)
+}
+
 // ExecSpec describes a command to run in a machine.
 type ExecSpec struct {
 	Machine  string
@@ -201,7 +216,7 @@ func (s *ExecSpec) Validate() error {
 type Window struct{ Rows, Columns uint16 }
 
 // Streams are the input and output of a command. If Stdin is nil, there is no input; if Stdout or Stderr is nil, that
-// output is dropped.
+// output is dropped. After an error of Stdin other than io.EOF, the command never reads an end of its input.
 type Streams struct {
 	Stdin  io.Reader     // if it is an io.Closer, it is closed when the command ends; that has to end a waiting Read
 	Stdout io.Writer     // a write error ends the command

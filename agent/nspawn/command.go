@@ -22,6 +22,17 @@ func planPayload(r *machine.Record, img image.Image) {
 	}
 }
 
+// hasEntrypoint reports whether muster-init would start a command in a machine. The init of a system image is no
+// such command, because it never ends.
+func hasEntrypoint(spec driver.Spec, img image.Image) bool {
+	if img.OCI == nil && len(spec.Command) == 0 {
+		return false
+	}
+	r := machine.Record{Spec: spec}
+	planPayload(&r, img)
+	return !r.Boot && len(r.Command) > 0
+}
+
 // dropsSysAdmin reports whether a system image is to run as a container, with Docker's capabilities.
 func dropsSysAdmin(spec driver.Spec) bool {
 	return spec.Runtime.DroppedCapabilities()&model.SysAdmin != 0

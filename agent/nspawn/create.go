@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
@@ -74,7 +75,10 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 		return machine.Record{}, err
 	}
 	if r.Binds, err = d.binds(spec); err != nil {
-		return machine.Record{}, err
+		return machine.Record{}, blameMounts(err)
+	}
+	if spec.Lifetime > 0 {
+		r.LifetimeEnd = shim.BootTime() + spec.Lifetime
 	}
 	planPayload(&r, img)
 	if err := d.checkNesting(r); err != nil {

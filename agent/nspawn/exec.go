@@ -89,7 +89,7 @@ func (d *Driver) execute(ctx context.Context, o machine.ExecOrder, pumps *pumps)
 		return driver.Exit{}, errors.Join(err, pumps.wait())
 	}
 	defer control.Close()
-	wait, err := d.startCommand(o, [3]*os.File{stdin, stdout, stderr}, theirs)
+	wait, err := d.startCommand(o, [3]*os.File{stdin, stdout, stderr}, theirs, pumps.inputHold)
 	if err != nil {
 		return driver.Exit{}, errors.Join(fmt.Errorf("start the supervisor of a command: %w", err), pumps.wait())
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"sync"
 	"time"
@@ -11,20 +12,23 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // pumps copies the input and output of a command.
 type pumps struct {
-	streams  driver.Streams
-	theirs   []*os.File // the command's ends
-	input    *os.File   // to the command; nil: no input
-	outputs  []output
-	source   *os.File // the input of the command itself, in place of streams.Stdin; may be nil
-	terminal *os.File
-	refuse   func() // ends the command
-	work     sync.WaitGroup
-	ended    chan struct{} // closed after the command has ended
+	streams   driver.Streams
+	theirs    []*os.File    // the command's ends
+	input     *os.File      // to the command; nil: no input
+	inputLink *net.UnixConn // to the process that holds the input open; see pid1.InputHold
+	inputHold []*os.File    // the pipe and the link for that process; among theirs
+	outputs   []output
+	source    *os.File // the input of the command itself, in place of streams.Stdin; may be nil
+	terminal  *os.File
+	refuse    func() // ends the command
+	work      sync.WaitGroup
+	ended     chan struct{} // closed after the command has ended
 
 	mu     sync.Mutex
 	failed error      // errors of writers
@@ -53,10 +57,9 @@ func (p *pumps) open(terminal bool) (stdin, stdout, stderr *os.File, err error) 
 	stdout, stderr = stdin, stdin
 	stdin = cmp.Or(p.source, stdin)
 	if p.streams.Stdin != nil {
-		if stdin, p.input, err = os.Pipe(); err != nil {
+		if stdin, err = p.openInput(); err != nil {
 			return nil, nil, nil, err
 		}
-		p.theirs = append(p.theirs, stdin)
 	}
 	if p.streams.Stdout != nil {
 		if stdout, err = p.output(p.streams.Stdout); err != nil {
@@ -67,6 +70,27 @@ func (p *pumps) open(terminal bool) (stdin, stdout, stderr *os.File, err error) 
 		stderr, err = p.output(p.streams.Stderr)
 	}
 	return stdin, stdout, stderr, err
+}
+
+// openInput returns the command's end of its input, and prepares inputHold.
+func (p *pumps) openInput() (stdin *os.File, err error) {
+	if stdin, p.input, err = os.Pipe(); err != nil {
+		return nil, err
+	}
+	p.theirs = append(p.theirs, stdin)
+	// Opened anew, because passing a file on makes all of its copies blocking, and those have no deadlines.
+	held, err := os.OpenFile(machine.DescriptorPath(int(stdin.Fd())), os.O_WRONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	p.theirs = append(p.theirs, held)
+	ours, link, err := machine.ControlPair()
+	if err != nil {
+		return nil, err
+	}
+	p.theirs = append(p.theirs, link)
+	p.inputLink, p.inputHold = ours, []*os.File{held, link}
+	return stdin, nil
 }
 
 func (p *pumps) output(to io.Writer) (*os.File, error) {
@@ -94,11 +118,27 @@ func (p *pumps) start(refuse func()) {
 	for _, o := range p.outputs {
 		p.work.Go(func() { p.drain(o) })
 	}
-	if input := p.input; input != nil {
-		p.work.Go(func() {
-			_, _ = io.Copy(input, p.streams.Stdin) // the command may ignore some input
-			_ = input.Close()
-		})
+	if p.input != nil {
+		p.work.Go(p.feed)
+	}
+}
+
+// feed copies the input. The command reads its end only if the caller has ended it.
+func (p *pumps) feed() {
+	defer p.input.Close()
+	if _, err := io.Copy(p.input, p.streams.Stdin); err == nil { // else it is cut, or the command reads no more
+		_, _ = p.inputLink.Write([]byte{pid1.InputEnded}) // the command may have ended
+	}
+}
+
+// closeOurs ends all copying, also of output that was not read yet.
+func (p *pumps) closeOurs() {
+	for _, o := range p.outputs {
+		_ = o.from.Close()
+	}
+	_ = p.input.Close() // it may be nil or closed
+	if p.inputLink != nil {
+		_ = p.inputLink.Close()
 	}
 }
 
@@ -201,14 +241,12 @@ func (p *pumps) wait() error {
 		_ = closer.Close()
 	}
 	if p.refuse == nil { // nothing was started
-		for _, o := range p.outputs {
-			_ = o.from.Close()
-		}
-		if p.input != nil {
-			_ = p.input.Close()
-		}
+		p.closeOurs()
 	}
 	p.work.Wait()
+	if p.inputLink != nil {
+		_ = p.inputLink.Close()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failed

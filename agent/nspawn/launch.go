@@ -17,11 +17,17 @@ import (
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Launch starts a machine, and returns when its payload runs or has ended. If ctx ends first, nothing of the machine
 // remains.
 func (d *Driver) Launch(ctx context.Context, spec driver.Spec) (driver.Status, error) {
+	return d.launch(ctx, spec, nil)
+}
+
+// launch is Launch. caller has the standard files of the entrypoint and those of a pid1.InputHold, or is empty.
+func (d *Driver) launch(ctx context.Context, spec driver.Spec, caller []*os.File) (driver.Status, error) {
 	if err := spec.Validate(); err != nil {
 		return driver.Status{}, err
 	}
@@ -35,12 +41,16 @@ func (d *Driver) Launch(ctx context.Context, spec driver.Spec) (driver.Status, e
 		return driver.Status{}, err
 	}
 	defer leave()
+	if len(caller) > 0 && !hasEntrypoint(spec, img) {
+		return driver.Status{}, model.Errorf(model.Invalid,
+			"the image %s boots systemd or has no command, so there is nothing to attach to: give a command", spec.Image)
+	}
 	lock, predecessor, err := d.claim(ctx, spec, img)
 	if err != nil {
 		return driver.Status{}, err
 	}
 	m := d.machine(spec.Machine)
-	if err := d.run(ctx, m, lock); err != nil {
+	if err := d.run(ctx, m, lock, caller); err != nil {
 		return driver.Status{}, errors.Join(err, d.destroy(context.WithoutCancel(ctx), m))
 	}
 	m.ReportStep(failpoint.LaunchTold)
@@ -79,8 +89,8 @@ func (d *Driver) enter(ctx context.Context, spec driver.Spec) (image.Image, func
 
 // run starts a machine whose files exist, and waits until its payload runs or has ended. It closes the lock, of which
 // the supervisor has a copy.
-func (d *Driver) run(ctx context.Context, m machine.Machine, lock *os.File) error {
-	ready, err := d.start(ctx, m, lock)
+func (d *Driver) run(ctx context.Context, m machine.Machine, lock *os.File, caller []*os.File) error {
+	ready, err := d.start(ctx, m, lock, caller)
 	if err != nil {
 		return err
 	}
@@ -101,7 +111,7 @@ func (d *Driver) run(ctx context.Context, m machine.Machine, lock *os.File) erro
 
 // start prepares all resources outside of the state directory and runs the supervisor. It returns the socket on which
 // the supervisor reports that the payload runs.
-func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*os.File, error) {
+func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File, caller []*os.File) (*os.File, error) {
 	defer lock.Close()
 	r, err := m.Record()
 	if err != nil {
@@ -114,7 +124,7 @@ func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*
 		return nil, err
 	}
 	if err := d.seedVolumes(ctx, r); err != nil {
-		return nil, err
+		return nil, blameMounts(err)
 	}
 	if r.Boot {
 		d.defaults.raiseInotifyLimit()
@@ -132,7 +142,7 @@ func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*
 		d.net.Attach(ctx, netInstance(r))
 	}
 	m.ReportStep(failpoint.LaunchSupervisor)
-	_, _ = ready.Write([]byte{supervisor.NetworkIsUp}) // the caller notices if the supervisor has ended
+	_ = supervisor.OpenGate(ready, caller) // the next read notices if the supervisor has ended
 	return ready, nil
 }
 

@@ -6,6 +6,7 @@ import "github.com/muster-cloud/muster/agent/driver"
 var (
 	_ driver.AppLogs       = (*Driver)(nil)
 	_ driver.Artifacts     = (*Driver)(nil)
+	_ driver.Attacher      = (*Driver)(nil)
 	_ driver.Dialer        = (*Driver)(nil)
 	_ driver.Disks         = (*Driver)(nil)
 	_ driver.Exec          = (*Driver)(nil)

@@ -49,7 +49,7 @@ func (d *Driver) Relaunch(ctx context.Context, name string) (driver.Status, erro
 	if err != nil {
 		return driver.Status{}, d.notStored(name, err)
 	}
-	if err := d.run(ctx, m, lock); err != nil {
+	if err := d.run(ctx, m, lock, nil); err != nil {
 		return driver.Status{}, errors.Join(err, d.undo(context.WithoutCancel(ctx), m, before))
 	}
 	status, _, err = observe(m)

@@ -187,6 +187,14 @@ func (d *Driver) makeVolumes(spec driver.Spec) error {
 	return nil
 }
 
+// blameMounts turns an error about the mounts of a machine into a refusal, so that it does not count against the node.
+func blameMounts(err error) error {
+	if _, hasCode := errors.AsType[*model.Error](err); hasCode {
+		return err
+	}
+	return model.Errorf(model.Invalid, "%w", err)
+}
+
 // binds returns the mounts of a machine, or the error why one is not allowed.
 func (d *Driver) binds(spec driver.Spec) ([]machine.Bind, error) {
 	state, err := filepath.EvalSymlinks(d.opts.StateDir)

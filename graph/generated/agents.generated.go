@@ -863,6 +863,26 @@ func (ec *executionContext) _ExecRequest_transfer(ctx context.Context, field gra
 	)
 }
 
+var fieldInfo_ExecRequest_attach = graphql.FieldInfo[*executionContext]{Object: "ExecRequest", Child: childFields_Boolean}
+
+func (ec *executionContext) _ExecRequest_attach(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_ExecRequest_attach,
+		func(ctx context.Context) (any, error) {
+			return obj.Attach, nil
+		},
+		nil,
+
+		ec.marshalNBoolean2bool,
+		true,
+		true,
+	)
+}
+
 var fieldInfo_FillCheck_volume = graphql.FieldInfo[*executionContext]{Object: "FillCheck", Child: childFields_String}
 
 func (ec *executionContext) _FillCheck_volume(ctx context.Context, field graphql.CollectedField, obj *model.FillCheck) (ret graphql.Marshaler) {
@@ -3479,6 +3499,11 @@ func (ec *executionContext) _ExecRequest(ctx context.Context, sel ast.SelectionS
 		case "transfer":
 			out.Values[i] = ec._ExecRequest_transfer(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "attach":
+			out.Values[i] = ec._ExecRequest_attach(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:

@@ -1189,6 +1189,12 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_Assignment_nesting
 		case "ephemeral":
 			return &fieldInfo_Assignment_ephemeral
+		case "attach":
+			return &fieldInfo_Assignment_attach
+		case "lifetime":
+			return &fieldInfo_Assignment_lifetime
+		case "record":
+			return &fieldInfo_Assignment_record
 		}
 	case "AssignmentChanges":
 		switch field {
@@ -2014,6 +2020,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_ExecRequest_fromNode
 		case "transfer":
 			return &fieldInfo_ExecRequest_transfer
+		case "attach":
+			return &fieldInfo_ExecRequest_attach
 		}
 	case "FeedFinding":
 		switch field {
@@ -2612,6 +2620,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_Instance_ephemeral
 		case "maxLifetime":
 			return &fieldInfo_Instance_maxLifetime
+		case "attach":
+			return &fieldInfo_Instance_attach
 		case "settingsVersion":
 			return &fieldInfo_Instance_settingsVersion
 		case "volumes":

@@ -219,7 +219,7 @@ type QueryResolver interface {
 	Nodes(ctx context.Context, filter *model.NodeFilter, first *int, after *string, orderBy *model.Order) (*model.NodeConnection, error)
 	Node(ctx context.Context, id string) (*model.Node, error)
 	Instances(ctx context.Context, filter *model.InstanceFilter, first *int, after *string, orderBy *model.Order) (*model.InstanceConnection, error)
-	Instance(ctx context.Context, id string) (*model.Instance, error)
+	Instance(ctx context.Context, id string, orLatest *bool) (*model.Instance, error)
 	Services(ctx context.Context, filter *model.ServiceFilter, first *int, after *string, orderBy *model.Order) (*model.ServiceConnection, error)
 	Service(ctx context.Context, id string) (*model.Service, error)
 	InstanceTypes(ctx context.Context) ([]*model.InstanceTypeInfo, error)
@@ -2876,6 +2876,14 @@ func (ec *executionContext) field_Query_instance_args(ctx context.Context, rawAr
 		return nil, err
 	}
 	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "orLatest",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["orLatest"] = arg1
 	return args, nil
 }
 
@@ -5452,6 +5460,66 @@ func (ec *executionContext) _Assignment_ephemeral(ctx context.Context, field gra
 		nil,
 
 		ec.marshalNBoolean2bool,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_Assignment_attach = graphql.FieldInfo[*executionContext]{Object: "Assignment", Child: childFields_Boolean}
+
+func (ec *executionContext) _Assignment_attach(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Assignment_attach,
+		func(ctx context.Context) (any, error) {
+			return obj.Attach, nil
+		},
+		nil,
+
+		ec.marshalNBoolean2bool,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_Assignment_lifetime = graphql.FieldInfo[*executionContext]{Object: "Assignment", Child: childFields_Duration}
+
+func (ec *executionContext) _Assignment_lifetime(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Assignment_lifetime,
+		func(ctx context.Context) (any, error) {
+			return obj.Lifetime, nil
+		},
+		nil,
+
+		ec.marshalNDuration2timeᚐDuration,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_Assignment_record = graphql.FieldInfo[*executionContext]{Object: "Assignment", Child: childFields_String}
+
+func (ec *executionContext) _Assignment_record(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Assignment_record,
+		func(ctx context.Context) (any, error) {
+			return obj.Record, nil
+		},
+		nil,
+
+		ec.marshalNString2string,
 		true,
 		true,
 	)
@@ -9522,6 +9590,26 @@ func (ec *executionContext) _Instance_maxLifetime(ctx context.Context, field gra
 		ec.marshalODuration2ᚖtimeᚐDuration,
 		true,
 		false,
+	)
+}
+
+var fieldInfo_Instance_attach = graphql.FieldInfo[*executionContext]{Object: "Instance", Child: childFields_Boolean}
+
+func (ec *executionContext) _Instance_attach(ctx context.Context, field graphql.CollectedField, obj *model.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Instance_attach,
+		func(ctx context.Context) (any, error) {
+			return obj.Attach, nil
+		},
+		nil,
+
+		ec.marshalNBoolean2bool,
+		true,
+		true,
 	)
 }
 
@@ -18912,7 +19000,7 @@ func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.C
 		&fieldInfo_Query_instance,
 		func(ctx context.Context) (any, error) {
 			fc := graphql.MustGetFieldContext(ctx)
-			return ec.Resolvers.Query().Instance(ctx, fc.Args["id"].(string))
+			return ec.Resolvers.Query().Instance(ctx, fc.Args["id"].(string), fc.Args["orLatest"].(*bool))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -32277,8 +32365,11 @@ func (ec *executionContext) unmarshalInputInstanceReportInput(ctx context.Contex
 	if _, present := asMap["userNamespace"]; !present {
 		asMap["userNamespace"] = false
 	}
+	if _, present := asMap["record"]; !present {
+		asMap["record"] = ""
+	}
 
-	fieldsInOrder := [...]string{"machine", "epoch", "id", "name", "generation", "status", "reason", "pid", "exitCode", "output", "addr", "cpuLimit", "memLimitMb", "baseImage", "imageDigest", "volumes", "diskLimitMb", "services", "capabilityMask", "addedCapabilities", "userNamespace", "reasonCode", "userDataStatus", "userDataFailedUnit"}
+	fieldsInOrder := [...]string{"machine", "epoch", "id", "name", "generation", "status", "reason", "pid", "exitCode", "output", "addr", "cpuLimit", "memLimitMb", "baseImage", "imageDigest", "volumes", "diskLimitMb", "services", "capabilityMask", "addedCapabilities", "userNamespace", "reasonCode", "userDataStatus", "userDataFailedUnit", "record"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -32453,6 +32544,13 @@ func (ec *executionContext) unmarshalInputInstanceReportInput(ctx context.Contex
 				return it, err
 			}
 			it.UserDataFailedUnit = data
+		case "record":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("record"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Record = data
 		}
 	}
 	return it, nil
@@ -32636,8 +32734,11 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 	if _, present := asMap["ephemeral"]; !present {
 		asMap["ephemeral"] = false
 	}
+	if _, present := asMap["attach"]; !present {
+		asMap["attach"] = false
+	}
 
-	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId", "entrypoint", "capabilities", "persistent", "rootVolume", "removeVolumes", "userNamespace", "restart", "stopGrace", "protected", "sshKeys", "userData", "ifMissing", "nesting", "ephemeral", "maxLifetime", "acknowledge", "hosts"}
+	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId", "entrypoint", "capabilities", "persistent", "rootVolume", "removeVolumes", "userNamespace", "restart", "stopGrace", "protected", "sshKeys", "userData", "ifMissing", "nesting", "ephemeral", "maxLifetime", "attach", "acknowledge", "hosts"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -32854,6 +32955,13 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 				return it, err
 			}
 			it.MaxLifetime = data
+		case "attach":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("attach"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Attach = data
 		case "acknowledge":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("acknowledge"))
 			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
@@ -35961,6 +36069,21 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "attach":
+			out.Values[i] = ec._Assignment_attach(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "lifetime":
+			out.Values[i] = ec._Assignment_lifetime(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "record":
+			out.Values[i] = ec._Assignment_record(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -37698,6 +37821,11 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 		case "maxLifetime":
 			out.Values[i] = ec._Instance_maxLifetime(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "attach":
+			out.Values[i] = ec._Instance_attach(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		case "settingsVersion":

@@ -47,6 +47,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if i.Ephemeral {
 		features = append(features, model.FeatureEphemeral)
 	}
+	if i.Attach {
+		features = append(features, model.FeatureAttach)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

@@ -5,6 +5,11 @@ import "github.com/muster-cloud/muster/model"
 // Format is the number of the database migration that a capability needs.
 type Format int64
 
+// The formats that all servers must have before the leader stores or sends something new.
+const (
+	FormatAttach Format = 43 // also the records in assignments
+)
+
 // RequireFormat returns CONFLICT if a server is known to lack the format that is needed to store subject. Such a server
 // exists only during an upgrade. Call it for each capability that the last release could not read.
 func (r *Core) RequireFormat(format Format, subject string) error {

@@ -29,6 +29,11 @@ func (s Seen) PendingBecause(i *model.Instance, first *int) ([]*model.Refusal, e
 	return s.r.Fleet.PendingBecause(s.scope, i, first)
 }
 
+// FindLatestInstance is FindInstance that takes the newest terminated instance if no living one has the name.
+func (s Seen) FindLatestInstance(idOrName string) (*model.Instance, error) {
+	return s.r.Core.FindLatestInstance(s.scope, idOrName)
+}
+
 // FindInstance returns the instance with an id or name, or nil when there is none.
 func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
 	return s.r.Core.FindInstance(s.scope, idOrName)

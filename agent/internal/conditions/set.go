@@ -21,11 +21,12 @@ type Set struct {
 
 	mu     sync.Mutex
 	byPart map[string][]model.NodeConditionInput
+	ends   map[string]time.Time // by part; see ReplaceFor
 }
 
 // NewSet returns an empty set. It calls urgent, which must not block, when the node stops or begins to run programs.
 func NewSet(urgent func()) *Set {
-	return &Set{urgent: urgent, byPart: map[string][]model.NodeConditionInput{}}
+	return &Set{urgent: urgent, byPart: map[string][]model.NodeConditionInput{}, ends: map[string]time.Time{}}
 }
 
 // Poll calls find until ctx ends, with a pause after each call, and replaces the conditions of a part of the
@@ -49,6 +50,19 @@ func (s *Set) Poll(
 func (s *Set) Replace(part string, found []model.NodeConditionInput) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	delete(s.ends, part)
+	s.replaceLocked(part, found)
+}
+
+// ReplaceFor is Replace for problems that end by themselves after some time.
+func (s *Set) ReplaceFor(part string, lifetime time.Duration, found []model.NodeConditionInput) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ends[part] = time.Now().Add(lifetime)
+	s.replaceLocked(part, found)
+}
+
+func (s *Set) replaceLocked(part string, found []model.NodeConditionInput) {
 	if slices.ContainsFunc(found, runsNothing) != slices.ContainsFunc(s.byPart[part], runsNothing) {
 		s.urgent()
 	}
@@ -57,7 +71,7 @@ func (s *Set) Replace(part string, found []model.NodeConditionInput) {
 
 // runsNothing reports whether a condition says that the node starts no programs at all.
 func runsNothing(condition model.NodeConditionInput) bool {
-	return condition.Code == model.CannotLaunch || condition.Code == model.Simulated
+	return slices.Contains([]string{model.CannotLaunch, model.LaunchesFailing, model.Simulated}, condition.Code)
 }
 
 // All returns the problems that all parts have found, sorted by code and object, at most
@@ -65,6 +79,12 @@ func runsNothing(condition model.NodeConditionInput) bool {
 func (s *Set) All() *[]model.NodeConditionInput {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for part, end := range s.ends {
+		if !time.Now().Before(end) {
+			delete(s.byPart, part)
+			delete(s.ends, part)
+		}
+	}
 	all := slices.Concat(slices.Collect(maps.Values(s.byPart))...)
 	if len(all) == 0 {
 		return nil

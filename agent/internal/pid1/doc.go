@@ -6,7 +6,7 @@
 //
 //  1. muster-init sends Hello.
 //  2. The supervisor sends a Request, with these descriptors: the Order as a file, one end of a socket pair, and the
-//     standard descriptors that Request.Files names.
+//     standard descriptors that Request.Files names. For a caller's entrypoint, those of an InputHold follow.
 //  3. muster-init forks a starter, which sends Waiting on the pair. The kernel adds its PID on the host.
 //  4. The supervisor moves the starter into a cgroup, and sends Proceed.
 //  5. The starter executes the program, which closes the pair, or sends the number of an error.

@@ -83,6 +83,7 @@ func (s *Source) reportPending(group *steps.Group, current steps.Step) *model.In
 		MemLimitMB:  assignment.MemLimitMB,
 		BaseImage:   assignment.BaseImage,
 		ImageDigest: assignment.ImageDigest,
+		Record:      assignment.Record,
 	}
 	if assignment.Desired == model.WantRunning {
 		report.Volumes = assignment.Volumes // a restored server may lack them
@@ -147,6 +148,7 @@ func (s *Source) reportMachine(
 		DiskLimitMB:       spec.DiskLimitMB,
 		AddedCapabilities: spec.Capabilities,
 		UserNamespace:     spec.Runtime.HasUserNamespace(),
+		Record:            spec.Record,
 	}
 	if machine.UserData != "" {
 		report.UserDataStatus, report.UserDataFailedUnit = &machine.UserData, machine.UserDataFailedUnit

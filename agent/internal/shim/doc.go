@@ -1,6 +1,6 @@
-// Package shim supervises a running instance or service: it records and limits the log, enforces
-// leases and pauses, and waits for the end. The program muster-shim in the folder supervisor does only that, in a
-// fraction of muster's memory. Its committed binaries are in program.
+// Package shim supervises a running instance or service: it records and limits the log, enforces leases, lifetimes
+// and pauses, and waits for the end. The program muster-shim in the folder supervisor does only that, in a fraction of
+// muster's memory. Its committed binaries are in program.
 //
 // A supervisor is one process that runs two programs in turn, and keeps its PID, its children and its lock:
 //

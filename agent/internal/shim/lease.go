@@ -20,10 +20,15 @@ func KeepLease(p Plan) (stop func() (expired bool)) {
 	if p.Lease == 0 {
 		return func() bool { return false }
 	}
+	return enforceUntilStopped(func(clock alarm) bool { return enforceLease(p, clock) })
+}
+
+// enforceUntilStopped runs enforce in the background. stop cancels its alarm, and returns its result.
+func enforceUntilStopped(enforce func(alarm) bool) (stop func() (expired bool)) {
 	clock := openAlarm()
 	expired := false
 	var enforcing sync.WaitGroup
-	enforcing.Go(func() { expired = enforceLease(p, clock) })
+	enforcing.Go(func() { expired = enforce(clock) })
 	return func() bool {
 		clock.cancel()
 		enforcing.Wait()
@@ -41,11 +46,16 @@ func enforceLease(p Plan, clock alarm) (expired bool) {
 		}
 		end, _ = p.LeaseEnd.Read()
 	}
+	endMachine(p, clock, end)
+	return true
+}
+
+// endMachine asks a machine to stop, and kills it at a BootTime. It returns when the alarm is cancelled.
+func endMachine(p Plan, clock alarm, killAt time.Duration) {
 	defer runUntilStopped(func(quit <-chan struct{}) { askToEnd(p, quit) })() // reads the disk, which may hang
-	for ; clock.await(end); end = BootTime() + 100*time.Millisecond {
+	for ; clock.await(killAt); killAt = BootTime() + 100*time.Millisecond {
 		_ = p.Group.Kill() // the next round retries
 	}
-	return true
 }
 
 // askToEnd sends the stop signals of a machine's services, and stops the machine when these have ended.

@@ -16,7 +16,7 @@ func watchMachine(p Plan) (o Outcome) {
 	signal.Notify(terms, unix.SIGTERM)
 	tellAgent(p)
 	defer p.Dir.KeepBound()()
-	stopLease := KeepLease(p)
+	stopLease, stopLifetime := KeepLease(p), keepLifetime(p)
 	stopSignals := runUntilStopped(func(quit <-chan struct{}) { o.Terminated = handleSignals(p, terms, quit) })
 	if nspawn, _ := p.Main.Open(); nspawn >= 0 { // if waiting fails, it counts as ended
 		for awaitReadable(-1, FD(nspawn), p.Notices) != FD(nspawn) {
@@ -28,7 +28,7 @@ func watchMachine(p Plan) (o Outcome) {
 	}
 	stopSignals()
 	o.Main = p.Main
-	o.Expired = stopLease()
+	o.Expired, o.Outlived = stopLease(), stopLifetime()
 	if exit, ok := readExit(p.Init, time.Second); ok {
 		o.Status = &exit.Status
 	} else if status := exitStatus(p.Payload.number()); status != nil && (o.Status == nil || o.Status.Exited()) {

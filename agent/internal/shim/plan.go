@@ -37,7 +37,7 @@ type Role int
 const (
 	Machine Role = iota
 	Service
-	Command // it removes Group when Agent is closed, and uses nothing else of the Plan
+	Command // it removes Group when Agent is closed
 )
 
 // Plan tells a supervisor what to watch. muster-shim reads it as JSON from its standard input.
@@ -59,11 +59,15 @@ type Plan struct {
 	Lease      time.Duration // 0: none
 	LeaseEnd   Deadline
 	PauseEnd   Deadline
+	Lifetime   Lifetime
 	Services   string // beginning of the Dir of its services; empty: muster-init stops them
 
 	// Of a service.
 	LogDir         string // of the apps' logs; empty: it is no replica
 	Stdout, Stderr Output // zero: muster-init or the process writes to its log
+
+	// Of a command: the descriptors of a pid1.InputHold.
+	InputPipe, InputLink FD
 
 	Successor Successor
 }
@@ -96,6 +100,7 @@ type Outcome struct {
 	OfNspawn    bool                `json:"ofNspawn"`    // Status comes from systemd-nspawn, not from the payload
 	Terminated  bool                `json:"terminated"`  // the supervisor of a machine got SIGTERM
 	Expired     bool                `json:"expired"`     // the lease of a machine has ended it
+	Outlived    bool                `json:"outlived"`    // the end of its lifetime has ended a machine
 	WithMachine bool                `json:"withMachine"` // a service is known to have ended with its machine
 	Overdue     bool                `json:"overdue"`     // children of a service have outlasted its grace period
 }

@@ -2,6 +2,7 @@ package shim
 
 import (
 	"errors"
+	"os"
 	"os/signal"
 	"sync"
 	"syscall"
@@ -27,7 +28,7 @@ func (p Plan) Threads() int {
 	switch {
 	case p.hasPipes():
 		return 4
-	case p.Lease == 0:
+	case p.Lease == 0 && p.Lifetime.End == 0:
 		return 6
 	}
 	return 8
@@ -43,6 +44,9 @@ func tellAgent(p Plan) {
 // Guard kills a command and removes its group when the agent has ended.
 func Guard(p Plan) error {
 	signal.Ignore(unix.SIGINT, unix.SIGHUP, unix.SIGTERM)
+	if p.InputLink > 0 { // the goroutine ends with the program
+		go pid1.InputHold{Pipe: int(p.InputPipe), Link: os.NewFile(uintptr(p.InputLink), "agent")}.Release()
+	}
 	awaitReadable(-1, p.Agent)
 	return errors.Join(p.Group.Kill(), p.Group.Remove())
 }

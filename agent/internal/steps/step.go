@@ -39,7 +39,8 @@ type Step struct {
 	NewDisk  bool              // launch: no earlier generation has left a disk
 	Graceful bool              // remove: stop the machine first
 	KeepsLog bool              // remove: copy the machine's log first
-	Grace    time.Duration     // stop, remove: the time until the machine is killed
+	Grace    time.Duration     // the time from the stop signal until the machine is killed
+	Fetched  time.Time         // launch: when the assignment arrived
 	Volumes  []string          // to which the machine can write
 }
 
@@ -75,6 +76,13 @@ func SpecOf(step Step) (driver.Spec, error) {
 		Rescue:       assignment.Rescue,
 		Nesting:      assignment.Nesting,
 		Ephemeral:    assignment.Ephemeral,
+		Record:       assignment.Record,
+	}
+	if assignment.Lifetime > 0 {
+		spec.Lifetime, spec.LifetimeGrace = assignment.Lifetime-time.Since(step.Fetched), step.Grace
+		if spec.Lifetime <= 0 {
+			return spec, model.Errorf(model.Invalid, "it has reached its maximum lifetime before it could start")
+		}
 	}
 	if assignment.Root != nil {
 		spec.Root = assignment.Root

@@ -10,6 +10,9 @@ import (
 // Unit runs a script in an image without cloud-init.
 const Unit = "muster-user-data.service"
 
+// CheckUnit fails if cloud-init has skipped the user data, and prints why. RunsIn takes it for a stage of cloud-init.
+const CheckUnit = "cloud-init-muster-check.service"
+
 // RunsIn reports whether a unit runs user data: muster's own, or a stage of cloud-init.
 func RunsIn(unit string) bool {
 	return EndsIn(unit) || unit == "cloud-config.service" || strings.HasPrefix(unit, "cloud-init")

@@ -29,7 +29,12 @@ func TestEphemeral(t *testing.T) {
 		c.t = t
 	}
 	run("attach has the output and the exit code", c.attachToCommands)
+	run("attach passes bytes whole, at the reader's pace", c.attachStreams)
 	run("Ctrl-C terminates the instance", c.interruptAttach)
+	run("a closed terminal or pipe leaves no instance", c.hangUp)
+	run("a cut input never looks like its end", c.cutInput)
+	run("a command outlives its session", c.outliveAgent)
+	run("the node enforces the lifetime", c.expireAlone)
 	run("a result survives an absent server", c.exitWithoutServer)
 	run("the pool of runners", c.runPoolExample)
 
@@ -55,7 +60,13 @@ func (c *cloud) attachToCommands(t *testing.T) {
 		{args: []string{"--", "sh", "-c", "seq 9000; exit 3"}, wantCode: 3, wantOut: thousands.String()},
 		{args: []string{"--volume", "cache:/cache", "--", "sh", "-c", "echo kept >/cache/note; exit 4"}, wantCode: 4},
 		{args: []string{"--volume", "cache:/cache", "--", "cat", "/cache/note"}, wantOut: "kept\n"},
-		{args: []string{"--", "no-such-program"}, wantCode: exitNoResult, wantNote: "could not start"},
+		{args: []string{"--", "no-such-program"}, wantCode: 127, wantNote: "could not be run"},
+		{args: []string{"--", "/etc/passwd"}, wantCode: 126, wantNote: "could not be run"},
+		{args: []string{"--", "sh", "-c", "kill -KILL $$"}, wantCode: 137},
+		{args: []string{"--", "sh", "-c", "kill $$"}, wantCode: 143},
+		{args: []string{"--", "sh", "-c", "cat; echo out; echo err >&2"}, wantOut: "out\n", wantNote: "err\n"},
+		{args: []string{"--user-namespace", "--", "sh", "-c", "cat /dev/stdin; echo own >/dev/stdout"}, wantOut: "own\n"},
+		{args: nil, wantCode: exitNoResult, wantNote: "nothing to attach to"},
 		{args: []string{"--node", "absent", "--", "true"}, wantCode: exitNoResult, wantNote: "absent"},
 		{
 			args:     []string{"--max-lifetime", "3s", "--", "sh", "-c", "echo hangs; exec sleep 1000"},

@@ -27,8 +27,8 @@ echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`)
 	const template = "## template: jinja\n#cloud-config\n{{ 'ssh_authorized_keys' }}:\n- "
 	for name, data := range map[string]struct{ beforeKey, asRoot, asUser string }{
 		"open":       {keys, "root", "debian"},
-		"restricted": {keys + forced, "Please login as", "forced"},
-		"unreadable": {template + forced, "forced", "forced"},
+		"restricted": {keys + forced, "forced", "forced"},
+		"template":   {template + forced, "forced", "forced"},
 	} {
 		check(t, os.WriteFile(c.Dir+"/data", []byte(data.beforeKey+string(own)), 0o600))
 		c.Run("bin/muster instance launch --image debian --name " + name +
@@ -48,5 +48,34 @@ echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`)
 				t.Errorf("%s@%s with the key %s prints %q, want %q", login.user, name, login.key, got, login.want)
 			}
 		}
+	}
+}
+
+// The cloud-init of the image judges user data. If it has not read a configuration, the launch fails with the parser's
+// message, and root's key stays locked.
+func TestUserData_IsJudgedByTheImage(t *testing.T) {
+	tier.Require(t, tier.All, tier.Root, "mmdebstrap", "ssh")
+	c := checkout.NewShared(t)
+	archive, err := filepath.EvalSymlinks(debianLink)
+	check(t, err)
+	c.StartDev("", "--cpus 8")
+	c.Run("bin/muster image import debian " + archive + " && ssh-keygen -q -t ed25519 -N '' -f key")
+	for name, test := range map[string]struct{ userData, wantMessage, wantOfRoot string }{
+		"tab":      {"#cloud-config\ndisable_root: true\t# only debian\n", "line 2 column 19", "Please login as"},
+		"template": {"## template: jinja\n#cloud-config\n{{ 'a: [' }}\n", "Invalid format", "Please login as"},
+		"unknown":  {"#cloud-init\nruncmd: [ls]\n", "nothing that it knows", "Please login as"},
+		"disabled": {"#cloud-config\ndisable_root: true\n", "", "Please login as"},
+		"json":     {"#cloud-config\n" + `{"fqdn": "mail.example", "final_message": "\/ \ud83d\ude00"}`, "", "mail.example"},
+	} {
+		check(t, os.WriteFile(c.Dir+"/data", []byte(test.userData), 0o600))
+		said := c.AwaitText("bin/muster instance launch --image debian --name "+name+
+			" --ssh-key key.pub --user-data data --wait --wait-timeout 10m 2>&1; echo code $?", "code ")
+		if hasFailed := !strings.Contains(said, "code 0"); hasFailed != (test.wantMessage != "") {
+			t.Errorf("%s: the launch prints %s", name, said)
+		}
+		says(t, said, test.wantMessage)
+		says(t, c.AwaitText("bin/muster ssh root@"+name+" -- -q -F /dev/null -i key -o IdentitiesOnly=yes "+
+			"-o BatchMode=yes -o UserKnownHostsFile=known hostname -f", ""), test.wantOfRoot)
+		c.Run("bin/muster instance terminate " + name)
 	}
 }

@@ -19,6 +19,15 @@ func Text[T any](value T) string { return valueText(reflect.ValueOf(value)) }
 // List returns the texts of the elements of a list, separated by semicolons.
 func List[T any](list []T) string { return base.JoinFunc(list, "; ", Text) }
 
+// Set is List for elements whose order has no meaning.
+func Set[T any](list []T) string {
+	texts := make([]string, len(list))
+	for k, element := range list {
+		texts[k] = Text(element)
+	}
+	return strings.Join(base.Sorted(texts), "; ")
+}
+
 // Words returns a command as text, with quotes where they are needed.
 func Words(words []string) string { return base.JoinFunc(words, " ", base.QuoteWord) }
 

@@ -4,8 +4,10 @@ package problemcode
 const (
 	// NodeSilent: a node is UNHEALTHY, or PRUNED and not forgotten (critical unless it was drained).
 	NodeSilent = "NODE_SILENT"
-	// InstanceUnhealthy: an instance is FAILED or LOST (critical), PENDING, UNKNOWN or STUCK.
+	// InstanceUnhealthy: an instance is FAILED or LOST or keeps crashing (critical), or is PENDING, UNKNOWN or STUCK.
 	InstanceUnhealthy = "INSTANCE_UNHEALTHY"
+	// QueueBlocked: no healthy node could take some ephemeral instances in the queue, even after the others have ended.
+	QueueBlocked = "QUEUE_BLOCKED"
 	// ServiceUnhealthy: a service outside of an app is unhealthy, or a service is STUCK.
 	ServiceUnhealthy = "SERVICE_UNHEALTHY"
 	// ServiceInMaintenance: a service was taken out of the discovery feed on request. It is a notice.

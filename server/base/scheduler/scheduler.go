@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
@@ -48,6 +49,8 @@ type Candidate struct {
 	Node          *model.Node
 	Used          model.Capacity
 	FreeAddresses int
+	// IsOnTrial reports that the node's launches were failing, and that it is busy with the first one since.
+	IsOnTrial bool
 }
 
 // Verdict is the chosen node, or the reasons why no node fits.
@@ -192,6 +195,8 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 		return model.Reason{Code: model.BecauseCordoned, Text: "it is cordoned"}
 	case !ask.HasAddress && blocked(ask, n) != "": // the disk of an instance that starts again is already there
 		return model.Reason{Text: blocked(ask, n)}
+	case !ask.HasAddress && c.IsOnTrial:
+		return model.Reason{Text: "its launches were failing, so it takes one instance at a time until one starts"}
 	case !n.Labels.Matches(ask.Selector):
 		return model.Reason{Text: "it lacks the requested labels"}
 	case ask.exceedsSimulation(n):
@@ -214,7 +219,9 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 func blocked(ask Ask, n *model.Node) string {
 	for k := range n.Conditions {
 		isTolerated := n.Conditions[k].Code == model.DiskFull && n.UID == ask.ReturnsTo
-		if problemcode.Has(n.Conditions[k].Code, problemcode.BlocksLaunches) && !isTolerated {
+		wouldNeverEnd := n.Conditions[k].Code == model.LaunchesFailing &&
+			!slices.Contains(n.Features, model.FeatureLaunchPauses)
+		if problemcode.Has(n.Conditions[k].Code, problemcode.BlocksLaunches) && !isTolerated && !wouldNeverEnd {
 			return n.Conditions[k].Message
 		}
 	}

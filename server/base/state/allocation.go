@@ -15,15 +15,22 @@ const byFree = "free"
 type Allocation struct {
 	uid             model.NodeUID
 	Held            model.Capacity // by instances whose capacity is reserved
+	Passing         model.Capacity // the part of Held whose instances are ephemeral or being terminated
 	UnreservedMB    int            // memory that these may use beyond their reservations
 	Addresses       int            // in use, also by instances that are stopped
 	DesiredRevision int64
 	// The newest applied report. Older ones are ignored.
 	ReportIncarnation, ReportSequence int64
 
+	launching  int    // instances that are PROVISIONING
+	wasFailing bool   // no instance has started since the node had LAUNCHES_FAILING; forgotten when the server restarts
 	rank       []byte // key of the index byFree; nil: the node takes no new instances
 	lostChange int64  // the newest revision for which ChangedOn lacks the instance
 }
+
+// IsOnTrial reports whether a node whose launches were failing is busy with its first launch since. Such a node gets no
+// second one, or it would fail as many jobs as it has room for each time that its condition expires.
+func (u *Allocation) IsOnTrial() bool { return u.wasFailing && u.launching > 0 }
 
 // Allocation returns the Allocation of a node. It is never nil.
 func (v View) Allocation(uid model.NodeUID) *Allocation {
@@ -70,6 +77,10 @@ func (b *Batch) account(before, after *model.Instance) {
 	if before != nil && before.NodeUID != "" {
 		u := *b.View.Allocation(before.NodeUID)
 		u.remove(before)
+		if u.wasFailing && before.Status == model.Provisioning {
+			u.wasFailing = !hasRun(after)
+			b.CapacityFreed = true
+		}
 		b.allocate(&u)
 		b.CapacityFreed = b.CapacityFreed || before.Reserved && (after == nil || !after.Reserved)
 	}
@@ -78,6 +89,14 @@ func (b *Batch) account(before, after *model.Instance) {
 		u.add(after)
 		b.allocate(&u)
 	}
+}
+
+func isPassing(i *model.Instance) bool {
+	return i.Reserved && (i.Ephemeral || i.Status == model.Terminating)
+}
+
+func hasRun(i *model.Instance) bool {
+	return i != nil && (i.Status == model.Running || i.ExitCode != nil)
 }
 
 func isSmaller(a, b model.Reservation) bool {
@@ -91,8 +110,16 @@ func (u *Allocation) add(i *model.Instance) {
 		u.Held.Instances++
 		u.UnreservedMB += max(i.MemLimitMB-i.Reservation().MemoryMB, 0)
 	}
+	if isPassing(i) {
+		u.Passing.CPUPercent += i.Reservation().CPUPercent
+		u.Passing.MemoryMB += i.Reservation().MemoryMB
+		u.Passing.Instances++
+	}
 	if i.Status != model.Terminated {
 		u.Addresses++
+	}
+	if i.Status == model.Provisioning {
+		u.launching++
 	}
 	u.DesiredRevision = max(u.DesiredRevision, i.DesiredRevision)
 }
@@ -104,7 +131,15 @@ func (u *Allocation) remove(i *model.Instance) {
 		u.Held.Instances--
 		u.UnreservedMB -= max(i.MemLimitMB-i.Reservation().MemoryMB, 0)
 	}
+	if isPassing(i) {
+		u.Passing.CPUPercent -= i.Reservation().CPUPercent
+		u.Passing.MemoryMB -= i.Reservation().MemoryMB
+		u.Passing.Instances--
+	}
 	if i.Status != model.Terminated {
 		u.Addresses--
+	}
+	if i.Status == model.Provisioning {
+		u.launching--
 	}
 }

@@ -15,6 +15,8 @@ const (
 	byStatus   = "status"
 	byCloning  = "cloning"  // see PendingClones
 	byLifetime = "lifetime" // see ExpiredInstances
+	bySettling = "settling" // see SettledInstances
+	byUnfit    = "unfit"    // see UnfitInstances
 )
 
 func instances() kind[model.InstanceID, model.Instance] {
@@ -67,6 +69,8 @@ func instanceIndexes() []*tableIndex {
 		index(byCloning, cloningKey, optional),
 		index(byUnconfined, unconfinedKey, optional),
 		index(byLifetime, func(i *model.Instance) *model.Instance { return i }, expiryKey),
+		index(bySettling, func(i *model.Instance) *model.Instance { return i }, settlingKey),
+		index(byUnfit, unfitKey, optional),
 		labelIndex(instanceLabels),
 	}
 }
@@ -90,6 +94,33 @@ func ExpiredInstances(v View, now time.Time) (expired []*model.Instance) {
 	}
 	return expired
 }
+
+func settlingKey(i *model.Instance) []byte {
+	if i.SettlesAfter == 0 || i.Status != model.Running || i.StartedAt == nil {
+		return nil
+	}
+	return text(i.ID)
+}
+
+// SettledInstances returns the instances that have run long enough to end their crash loops. It ignores the scope.
+func SettledInstances(v View, now time.Time) (settled []*model.Instance) {
+	for i := range tableInstance.all(v, bySettling) {
+		if now.Sub(*i.StartedAt).Abs() >= i.SettlesAfter {
+			settled = append(settled, i)
+		}
+	}
+	return settled
+}
+
+func unfitKey(i *model.Instance) string {
+	if i.Ephemeral && i.Status == model.Pending && i.ReasonCode() != model.BecauseQueued {
+		return byUnfit
+	}
+	return ""
+}
+
+// UnfitInstances walks the ephemeral instances in the queue that no node could take even after the others have ended.
+func UnfitInstances(v View) iter.Seq[*model.Instance] { return v.seen(tableInstance.all(v, byUnfit)) }
 
 const byUnconfined = "unconfined"
 

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"time"
+
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -12,7 +14,14 @@ func InstanceSeverity(i *model.Instance) model.Severity {
 	if IsPendingClone(i) {
 		return model.SeverityBusy
 	}
+	if KeepsCrashing(i) {
+		return model.SeverityCritical
+	}
 	switch i.Status {
+	case model.Pending:
+		if i.ReasonCode() == model.BecauseQueued {
+			return model.SeverityBusy
+		}
 	case model.Running:
 		if i.Rescue {
 			return model.SeverityIdle
@@ -40,6 +49,25 @@ func InstanceSeverity(i *model.Instance) model.Severity {
 		return model.SeverityCritical
 	}
 	return model.SeverityWarning
+}
+
+// KeepsCrashing reports whether an instance runs or starts at the moment, but has not left its crash loop.
+func KeepsCrashing(i *model.Instance) bool {
+	return i.SettlesAfter > 0 && (i.Status == model.Running || i.Status == model.Provisioning)
+}
+
+// NextInstanceSettleTime returns SettlesAfter for an instance that has just ended, and is to start again. As for a
+// replica, crashes count from the second one.
+func NextInstanceSettleTime(i *model.Instance, now time.Time) time.Duration {
+	hasFailed := InstanceSeverity(i) == model.SeverityCritical
+	if !hasFailed || i.Restarts == 0 {
+		return 0
+	}
+	var run time.Duration
+	if i.StartedAt != nil {
+		run = now.Sub(*i.StartedAt)
+	}
+	return max(timeToSettle(run), i.SettlesAfter)
 }
 
 // pauseCode returns the code for the services of an instance that does not run them because somebody asked for that.

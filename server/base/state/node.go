@@ -86,6 +86,7 @@ func (b *Batch) nodeChanged(c change[model.Node]) {
 	if at := b.seen(n.UID); !at.IsZero() {
 		n.LastSeen = Stamp(at) // else the row would take back what was flushed
 	}
+	u.wasFailing = u.wasFailing || n.HasCondition(model.LaunchesFailing, "")
 	b.allocate(&u)
 	b.CapacityFreed = true
 }

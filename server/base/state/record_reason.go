@@ -45,6 +45,8 @@ func worstConditionOf(node *model.Node) (worst model.NodeCondition) {
 // InstanceRecordReason says why an instance has the severity of InstanceRecordVerdict.
 func InstanceRecordReason(instance *model.Instance) string {
 	switch {
+	case KeepsCrashing(instance):
+		return "it keeps crashing, and was restarted " + phrase.Counted(instance.Restarts, "time")
 	case instance.StatusReason != "":
 		return instance.StatusReason
 	case instance.Status == model.Running:

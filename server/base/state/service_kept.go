@@ -38,13 +38,30 @@ func IsCheckedByServer(s *model.Service) bool {
 	return s.Status != model.ServicePending && IsKeptByServer(s)
 }
 
-// DiscardReports deletes the results of a service that the server keeps, because the program that has reported them is
-// gone. The service then waits for its first report again.
+// LastingResults returns the results of a service that outlast a restart of its instance: the failed and overdue TTL
+// checks of a registered service. Its program may be a nightly job, and a restart does not repair what that has missed.
+func LastingResults(s *model.Service) []model.CheckResult {
+	lasting := []model.CheckResult{}
+	if !s.Announced || s.Replica != nil || s.Gone() {
+		return lasting
+	}
+	for _, result := range s.CheckResults {
+		isTTL := func(check model.Check) bool { return check.Name == result.Name && check.Kind == model.TTLCheck }
+		hasFailed := result.Status == model.CheckCritical || result.Status == model.CheckWarning
+		if hasFailed && slices.ContainsFunc(s.Checks, isTTL) {
+			lasting = append(lasting, result)
+		}
+	}
+	return lasting
+}
+
+// DiscardReports deletes the passing results of a service that the server keeps, because the program that has reported
+// them is gone. The service then waits for its first report again.
 //
 // The server's checker has the reports in memory too. It starts afresh when it sees another DesiredRevision.
 func (w *Writes) DiscardReports(s *model.Service, reason string) {
 	next := s.Clone()
-	next.CheckResults = []model.CheckResult{}
+	next.CheckResults = LastingResults(s)
 	if next.Status == model.ServiceRunning {
 		next.Status, next.HealthReason = model.ServiceDeploying, ""
 		next.Health = HealthByStatus(next)

@@ -31,7 +31,7 @@ func (r *Area) adaptToInstance(one *runner) {
 		return
 	}
 	started := one.service.CreatedAt
-	if len(one.service.CheckResults) == 0 {
+	if len(one.service.CheckResults) == 0 || one.service.Status == model.ServiceDeploying {
 		started = one.since
 	}
 	checker.CheckInInstance(started, func(ctx context.Context) time.Time {

@@ -444,3 +444,71 @@ func TestKept_ALeaseWaitsForItsNode(t *testing.T) {
 		fixture.Equal(t, "status after the node's return", model.ServiceRemoved, node.Service(lease.ID).Status)
 	})
 }
+
+// A restart discards only passing results. A failed or overdue TTL check stays so until a report ends that.
+func TestKept_AFailureOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	failures := map[string]func(*testing.T, *fixture.Host, model.ServiceID){
+		"reported": func(t *testing.T, node *fixture.Host, id model.ServiceID) {
+			report := aliveReport(id)
+			report.Status = model.CheckCritical
+			fixture.NoError(t, fixture.ErrOf(node.ReportCheck(fixture.Ctx, report)))
+		},
+		"overdue": func(t *testing.T, node *fixture.Host, _ model.ServiceID) { sleepWithHeartbeats(t, node, 3*time.Minute) },
+	}
+	restarts := map[string]func(*testing.T, *fixture.Host){
+		"instance": func(t *testing.T, node *fixture.Host) {
+			fixture.NoError(t, fixture.ErrOf3(node.Fleet.RestartInstance(fixture.Ctx, node.TheInstance.ID)))
+			node.ReportStatus(t, model.Running)
+		},
+		"node": func(t *testing.T, node *fixture.Host) { registerAgain(t, node, "second boot") },
+	}
+	for failure, fail := range failures {
+		for restarted, restart := range restarts {
+			t.Run(failure+" "+restarted, func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					node, _ := openWithCheckedInstance(t)
+					db := registerHealthyDB(t, node, time.Minute)
+					fail(t, node, db.ID)
+
+					restart(t, node)
+					sleepWithHeartbeats(t, node, 5*time.Second)
+
+					fixture.WantService(t, node, db.ID, model.ServiceRunning, model.HealthBad)
+					reportAlive(t, node.Server, db.ID)
+					wantInFeed(t, node, true)
+				})
+			})
+		}
+	}
+}
+
+// The same holds if the node runs the checks, and forgets their results. A deployed service starts afresh.
+func TestRegistered_AFailedTTLOutlastsARestartOnItsNode(t *testing.T) {
+	t.Parallel()
+	checks := []model.Check{{Name: "c", Kind: model.TTLCheck, Interval: time.Hour}, {Name: "up", Kind: model.TCPCheck}}
+	for _, isRegistered := range []bool{true, false} {
+		node, _ := openWithCheckedInstance(t)
+		var service *model.Service
+		wantHealthAfter := model.HealthUnknown
+		if isRegistered {
+			input := reportingDB(node, time.Hour)
+			input.Checks, wantHealthAfter = checks, model.HealthBad
+			service = register(t, node.Server, input)
+		} else {
+			service = node.Deploy(t, func(in *model.DeployServiceInput) { in.Checks = checks })
+		}
+		reportCheckFromNode(t, node, service, model.CheckCritical)
+
+		fixture.NoError(t, fixture.ErrOf3(node.Fleet.RestartInstance(fixture.Ctx, node.TheInstance.ID)))
+		node.ReportStatus(t, model.Running)
+		afresh := fixture.ServiceReport(service, model.ServiceRunning, model.HealthUnknown)
+		afresh.Checks = []model.CheckResult{{Name: "c", Status: model.CheckUnknown}, {Name: "up", Status: model.CheckOK}}
+		node.ReportStatus(t, model.Running, afresh)
+
+		fixture.WantService(t, node, service.ID, model.ServiceRunning, wantHealthAfter)
+		reportCheckFromNode(t, node, service, model.CheckOK)
+		fixture.WantService(t, node, service.ID, model.ServiceRunning, model.HealthOK)
+	}
+}

@@ -20,6 +20,7 @@ func (r *Area) launchDifferences(
 	return slices.Concat(
 		statusDifference(existing),
 		r.ContainerDifferences(v, existing, input),
+		compare.Labels(existing.Labels, input.Labels),
 		rootDifferences(existing, input),
 		compare.Settings(programSettings(existing), programSettings(r.NewInstance(v, input))),
 		compare.HiddenValues("env.", existing.Env, input.Env),
@@ -37,15 +38,24 @@ func (r *Area) ContainerDifferences(
 		r.imageDifference(v, existing, input),
 		compare.Field("volumes", mountsText(chosenMounts(existing, input)), mountsText(input.Volumes)),
 		NodeDifference(v, existing.NodeUID, base.ValueOrZero(input.NodeID)),
-		compare.Labels(existing.Labels, input.Labels),
 	)
 }
 
+// RunsOrStarts reports whether the programs of an instance run, or are going to without another request.
+func RunsOrStarts(instance *model.Instance) bool {
+	isUp := instance.Status == model.Pending || instance.Status == model.Provisioning || instance.Status == model.Running
+	return isUp && !instance.Rescue
+}
+
 func statusDifference(instance *model.Instance) []model.FieldChange {
-	if instance.Status == model.Pending || instance.Status == model.Provisioning {
+	if RunsOrStarts(instance) {
 		return nil
 	}
-	return compare.Field("status", string(instance.Status), string(model.Running))
+	status := string(instance.Status)
+	if instance.Rescue && !instance.HasEnded() {
+		status = "RESCUE"
+	}
+	return compare.Field("status", status, string(model.Running))
 }
 
 // containerSettings has the size of the next start, so that an update ends a difference without a restart.

@@ -115,7 +115,8 @@ func TestIfMissing_ComparesEachSettingOfALaunch(t *testing.T) {
 // A new field of a launch must be compared, unless it says only how to launch.
 func TestIfMissing_HasACaseForEachFieldOfALaunch(t *testing.T) {
 	t.Parallel()
-	withoutCase := strings.Fields("Name Queue QueueTimeout RequestID IfMissing Acknowledge RootVolume RemoveVolumes")
+	withoutCase := strings.Fields("Name Queue QueueTimeout RequestID IfMissing Acknowledge RootVolume RemoveVolumes " +
+		"Attach")
 	for field := range reflect.TypeFor[launchInput]().Fields() {
 		isItsCase := func(c launchDifferenceCase) bool { return c.field == field.Name }
 		if !slices.ContainsFunc(launchDifferenceCases(), isItsCase) && !slices.Contains(withoutCase, field.Name) {

@@ -47,10 +47,13 @@ func terminating(instance *model.Instance, why model.Reason) *model.Instance {
 // terminateExpired terminates the instances that have reached their maxLifetime.
 func (r *Area) terminateExpired(v View, w *Writes, now time.Time) {
 	for _, instance := range state.ExpiredInstances(v, now) {
-		why := model.Reasonf(model.BecauseLifetimeExpired, "it has reached its maximum lifetime of %s",
-			*instance.MaxLifetime)
-		r.TerminateEphemeral(v, w, instance, why)
+		r.TerminateEphemeral(v, w, instance, LifetimeExpired(instance))
 	}
+}
+
+// LifetimeExpired returns the reason of an instance that has reached its MaxLifetime, which must not be nil.
+func LifetimeExpired(instance *model.Instance) model.Reason {
+	return model.Reasonf(model.BecauseLifetimeExpired, "it has reached its maximum lifetime of %s", *instance.MaxLifetime)
 }
 
 // checkNotEphemeral returns CONFLICT for a request to run an ephemeral instance again.

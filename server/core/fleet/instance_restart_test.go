@@ -186,3 +186,37 @@ func TestRestartPolicy_ASlowCrashLoopBacksOff(t *testing.T) {
 		}
 	})
 }
+
+// From its second crash, an instance is CRITICAL also while it runs, until it has outlasted its usual run by a margin.
+func TestCrashLoop_IsCriticalUntilTheInstanceSettles(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features()})
+		input := fixture.Launch(model.Nano)
+		input.Restart = model.RestartOnFailure
+		id := launchRunningInstance(t, node, input).ID
+		board := fixture.NewBoard(t, server, model.HealthFilter{})
+		crashAndRestart := func() {
+			sleepWithHeartbeats(t, node, 12*time.Second)
+			node.sendReport(t, instanceReport{ID: id, Status: model.Failed, ReasonCode: model.BecauseExited})
+			sleepWithHeartbeats(t, node, 4*time.Second)
+			node.sendReport(t, instanceReport{ID: id, Status: model.Running})
+		}
+
+		crashAndRestart()
+		wantSeverity(t, server, id, model.SeverityOK)
+
+		crashAndRestart()
+		sleepWithHeartbeats(t, node, 40*time.Second)
+		wantSeverity(t, server, id, model.SeverityCritical)
+		board.WantAgreement()
+		why := server.Insight.WhyInstance(fixture.Ctx, server.View().Instance(id))
+		fixture.Equal(t, "summary", "instance i-1 is RUNNING on n1, and keeps crashing", why.Summary)
+
+		sleepWithHeartbeats(t, node, 20*time.Second)
+		wantSeverity(t, server, id, model.SeverityOK)
+		board.WantAgreement()
+		fixture.Equal(t, "problems", 0, server.CountProblems())
+	})
+}

@@ -37,10 +37,6 @@ func TestLaunchInstance_RefusesUnusableFirstBootSettings(t *testing.T) {
 			input: model.LaunchInstanceInput{Image: "debian", UserData: "IyEvYmluL3No"},
 		},
 		{
-			name:  "a cloud-config that is no YAML, because of a tab",
-			input: model.LaunchInstanceInput{Image: "debian", UserData: "#cloud-config\nruncmd:\n\t- ls"},
-		},
-		{
 			name:  "user data for the minimal image, which boots no system",
 			input: model.LaunchInstanceInput{Image: "minimal", UserData: "#!/bin/sh"},
 		},
@@ -55,12 +51,12 @@ func TestLaunchInstance_RefusesUnusableFirstBootSettings(t *testing.T) {
 	}
 }
 
-// cloud-init reads more than YAML 1.2, and so a launch accepts it too.
+// Only the cloud-init of the image can judge a configuration, so a launch accepts what a YAML library would refuse.
 func TestLaunchInstance_AcceptsTheYAMLOfCloudInit(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features(), Images: []string{"debian"}})
-	for _, line := range []string{"runcmd: [[su, -, deploy]]", `runcmd: ["ls"]# for now`} {
+	for _, line := range []string{"runcmd: [[su, -, deploy]]", `runcmd: ["ls"]# for now`, `{"a": "\/ \ud83d\ude00"}`} {
 		input := model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "#cloud-config\n" + line}
 
 		_, _, err := server.Fleet.LaunchInstance(fixture.Ctx, input)

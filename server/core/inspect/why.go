@@ -48,6 +48,9 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 		if fleet := fleetNamed(explainer.View, given); len(fleet) > 0 {
 			return explainer.WorstService(fleet), nil
 		}
+		if ending := base.LatestInstance(explainer.View, given); ending != nil && !hasLivingService(explainer.View, given) {
+			return explainer.Instance(ending), nil
+		}
 	}
 	if why != nil || err != nil {
 		return why, err
@@ -55,7 +58,17 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if why := explainer.LostLease(given); why != nil {
 		return why, nil
 	}
-	return explainer.WorstService(slices.Collect(base.ExternalsNamed(explainer.View, given))), nil
+	if why := explainer.WorstService(slices.Collect(base.ExternalsNamed(explainer.View, given))); why != nil {
+		return why, nil
+	}
+	if ended := base.LatestInstance(explainer.View, given); ended != nil {
+		return explainer.Instance(ended), nil
+	}
+	return nil, nil
+}
+
+func hasLivingService(v View, name string) bool {
+	return slices.ContainsFunc(slices.Collect(v.ServicesNamed(name)), func(s *model.Service) bool { return !s.Gone() })
 }
 
 // fleetNamed returns the services that share a name. It returns nil if the name also means something else: a replica,

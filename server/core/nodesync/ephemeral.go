@@ -1,11 +1,21 @@
 package nodesync
 
 import (
+	"time"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
 )
+
+// lifetimeLeft returns the lifetime for the assignment of an instance. A node needs it only for the launch.
+func lifetimeLeft(instance *model.Instance, now time.Time) time.Duration {
+	if instance.ExpiresAt == nil || instance.Status != model.Provisioning {
+		return 0
+	}
+	return max(instance.ExpiresAt.Sub(now), time.Millisecond)
+}
 
 // endsEphemeralRun reports whether a report is the first to tell the server that an ephemeral instance has ended.
 func endsEphemeralRun(instance *model.Instance, machine *model.InstanceReportInput) bool {
@@ -24,12 +34,27 @@ func (r *Area) storeResult(w *Writes, instance *model.Instance, machine *model.I
 	if instance.AwaitsResult() && mayBeStop {
 		why = model.Reason{Code: instance.ReasonCode(), Text: instance.StatusReason}
 	}
+	if why.Code == model.BecauseLifetimeExpired && instance.MaxLifetime != nil {
+		why = fleet.LifetimeExpired(instance)
+	}
 	next := fleet.EndedEphemeral(instance, why, r.Opts.Now())
 	if why.Code == model.BecauseExited || why.Code == "" {
 		next.ExitCode = machine.ExitCode
 	}
 	next.Output = model.Storable(base.HideOutput(r.View(), machine.Output, instance), model.MaxOutputBytes)
 	w.Assign(next, describeInstanceChange(next))
+}
+
+// storeResultOfFound is storeResult for an ephemeral instance that had already ended when it was found. No later report
+// would mention that end.
+func (r *Area) storeResultOfFound(w *Writes, found *model.Instance, machine *model.InstanceReportInput) {
+	if !endsEphemeralRun(found, machine) {
+		return
+	}
+	w.Then(func(v View, w *Writes) error {
+		r.storeResult(w, v.AnyInstance(found.ID), machine)
+		return nil
+	})
 }
 
 // desiredOnNode returns what a node must do with an instance now.

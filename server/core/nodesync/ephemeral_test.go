@@ -3,6 +3,7 @@ package nodesync_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/core/fixture"
@@ -97,4 +98,37 @@ func TestRestore_RunsNoEphemeralInstanceAgainOnARestartedAgent(t *testing.T) {
 
 	fixture.WantStatus(t, server, waiting.ID, model.Terminated)
 	fixture.WantStatus(t, server, starting.ID, model.Terminating)
+}
+
+// An ephemeral instance that was launched after the backup is found as what it is, and ends with its lifetime.
+func TestRestore_FindsAnEphemeralInstanceWithItsLifetime(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	registration := firstRegistration("a")
+	registration.Features = model.Features()
+	agent := &lastingAgent{fixture.AgentMemory{Node: joinNode(t, server, registration).Node}}
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
+	server = fixture.Open(t, setup)
+	registration.UID = &agent.Node.UID
+	joinNode(t, server, registration)
+	job := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Ephemeral: true, MaxLifetime: new(time.Hour)}
+	running, finished := server.Launch(t, job), server.Launch(t, job)
+	if left := agent.fetch(t, server).Instances[0].Lifetime; left <= 0 || left > time.Hour {
+		t.Errorf("the node is given a lifetime of %s", left)
+	}
+	server.Stop()
+
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	agent.Machines[1].Status, agent.Machines[1].ReasonCode = model.Failed, model.BecauseLifetimeExpired
+	agent.reportWhatRuns(t, server)
+
+	found := unknownInstancesByMachine(server)
+	fixture.Equal(t, "end of the lifetime", running.ExpiresAt, found[running.Machine].ExpiresAt)
+	for instance := range server.View().InstancesIn(model.Terminating) {
+		found[instance.Machine] = instance
+	}
+	fixture.Equal(t, "reason of the finished one", model.BecauseLifetimeExpired, found[finished.Machine].ReasonCode())
 }

@@ -30,7 +30,7 @@ func registrationDifferences(
 		}
 	}
 	return slices.Concat(
-		statusDifference(existing),
+		statusDifference(v, existing),
 		exposureDifferences(existing, requested),
 		nodeDifference,
 		compare.Labels(existing.Labels, input.Labels),
@@ -47,7 +47,9 @@ func (r *Area) deploymentDifferences(
 	if instance := v.Instance(existing.InstanceID); instance != nil && input.InstanceID == nil {
 		launch := input.Launch()
 		image = r.catalog.FindImage(v, launch.Image)
-		instanceDifferences = r.fleet.ContainerDifferences(v, instance, &launch)
+		// An update changes the labels of the service, and not those that its instance got at the launch.
+		instanceDifferences = append(r.fleet.ContainerDifferences(v, instance, &launch),
+			compare.Labels(existing.Labels, input.Labels)...)
 	}
 	complete, _ := input.WithImage(image) // a setting that this image lacks is then a difference
 	requested := r.NewService(v, &complete)
@@ -55,7 +57,7 @@ func (r *Area) deploymentDifferences(
 		requested.SHA256 = existing.SHA256
 	}
 	return slices.Concat(
-		statusDifference(existing),
+		statusDifference(v, existing),
 		instanceDifferences,
 		compare.Settings(programSettings(existing), programSettings(requested)),
 		exposureDifferences(existing, requested),
@@ -64,10 +66,14 @@ func (r *Area) deploymentDifferences(
 	)
 }
 
-func statusDifference(service *model.Service) []model.FieldChange {
+func statusDifference(v View, service *model.Service) []model.FieldChange {
 	switch service.Status {
-	case model.ServicePending, model.ServiceDeploying, model.ServiceRestarting:
+	case model.ServiceDeploying, model.ServiceRestarting:
 		return nil
+	case model.ServicePending:
+		if instance := v.AnyInstance(service.InstanceID); instance != nil && fleet.RunsOrStarts(instance) {
+			return nil
+		}
 	}
 	return compare.Field("status", string(service.Status), string(model.ServiceRunning))
 }
@@ -81,9 +87,9 @@ func exposureDifferences(existing, requested *model.Service) []model.FieldChange
 func exposureSettings(service *model.Service) []compare.Setting {
 	return []compare.Setting{
 		{Field: "port", Text: compare.Text(service.Port)},
-		{Field: "ports", Text: compare.List(service.Ports())},
-		{Field: "checks", Text: compare.List(service.Checks)},
-		{Field: "registerWhenStable", Text: compare.List(service.RegisterWhenStable)},
+		{Field: "ports", Text: compare.Set(service.Ports())},
+		{Field: "checks", Text: compare.Set(service.Checks)},
+		{Field: "registerWhenStable", Text: compare.Set(service.RegisterWhenStable)},
 		{Field: "stableFor", Text: service.StableFor.String()},
 		{Field: "requireReachable", Text: fmt.Sprint(service.RequireReachable)},
 		{Field: "removeAfter", Text: compare.Text(service.RemoveAfter)},

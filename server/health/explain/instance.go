@@ -70,6 +70,7 @@ func (w Answer) instance(i *model.Instance, n *model.Node) {
 		ofNode = fmt.Sprintf("its node %s is %s: %s", n.ID, n.Status, n.StatusReason)
 		defer w.adviseInstanceRecovery(i) // after the look at its node
 	}
+	w.explainCrashLoop(i)
 	switch i.Status {
 	case model.Pending:
 		w.waits(i)
@@ -178,6 +179,9 @@ func (w Answer) waits(i *model.Instance) {
 		return
 	}
 	refusals := w.Facts.Refusals(i)
+	if i.ReasonCode() == model.BecauseQueued {
+		w.AddReason("%s", i.StatusReason)
+	}
 	w.refused(refusals)
 	for _, r := range refusals {
 		if r.ReasonCode == model.BecauseImageMissing {
@@ -187,11 +191,11 @@ func (w Answer) waits(i *model.Instance) {
 			w.AdviseUncordon(r.NodeID, "allow new instances on the node: %s")
 		}
 	}
-	if len(refusals) == 0 {
+	if len(w.Because) == 0 {
 		w.AddReason("%s", orNothing(i.StatusReason))
 	}
 	if i.QueueDeadline != nil {
-		w.AddReason("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
+		w.AddReason("it waits until %s at most", i.QueueDeadline.Format(time.RFC3339))
 	}
 	w.Advise(model.Remedy{
 		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has capacity",

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/lazy"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 )
@@ -22,6 +23,19 @@ func (w Answer) explainBoot(i *model.Instance) {
 	})
 	if w.Severity.IsProblem() && i.OwnerPath() == "" {
 		w.adviseRescue(i)
+	}
+}
+
+// explainCrashLoop adds nothing for an instance that is in none.
+func (w Answer) explainCrashLoop(i *model.Instance) {
+	awaitsRestart := i.SettlesAfter > 0 && i.RestartAt != nil
+	if !awaitsRestart && !state.KeepsCrashing(i) {
+		return
+	}
+	w.AddReason("it keeps crashing: it was restarted %s, and counts as well again after it has run for %s",
+		phrase.Counted(i.Restarts, "time"), phrase.Span(i.SettlesAfter))
+	if !awaitsRestart {
+		w.output("read its output: %s", string(i.ID))
 	}
 }
 

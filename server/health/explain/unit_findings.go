@@ -106,9 +106,9 @@ func (e Explainer) hasWholeIngress() bool {
 	return false
 }
 
-// judgeInstance leaves replicas to their owners, and what is only unreachable to its node.
+// judgeInstance leaves replicas to their owners, what is only unreachable to its node, and the queue to judgeQueue.
 func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled bool) {
-	if i == nil || i.Status == model.Terminated {
+	if i == nil || i.Status == model.Terminated || isQueuedJob(i) {
 		return nil, false
 	}
 	n := e.View.NodeByUID(i.NodeUID)

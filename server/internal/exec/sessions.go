@@ -17,6 +17,7 @@ import (
 const (
 	maxExecs    = 64               // concurrent commands
 	maxForwards = 256              // concurrent forwarded connections
+	maxAttaches = 1024             // concurrent callers of ephemeral instances
 	execAsk     = 10 * time.Second // for the caller to send its request, and for the agent to connect
 	maxExecAsk  = 64 << 10         // size of the request in bytes
 	// execSuspended is the maximum time for which the caller's process may be suspended while its machine still
@@ -33,6 +34,7 @@ const (
 	InService              // a command with the settings of a service
 	ToPort                 // a TCP port of an instance
 	ToVolume               // a tar file of a volume
+	ToInstance             // the command of an ephemeral instance
 )
 
 // Sessions tracks the sessions of commands. A session connects a caller with an agent.
@@ -74,24 +76,39 @@ var (
 		"the key of the instance's node was revoked, has expired or has a new secret")
 )
 
-// checkLimit returns LIMIT if there is no room for a session. Connections count separately, so that a pool of them
-// does not keep anybody from a shell. The caller holds the lock.
-func (e *Sessions) checkLimit(kind Kind) error {
-	name, most, what := "execs", maxExecs, "commands in instances"
-	if kind == ToPort {
-		name, most, what = "forwards", maxForwards, "forwarded connections"
+// sessionLimit is a limit on concurrent sessions.
+type sessionLimit struct {
+	name string // in the details of the error
+	most int
+	what string
+}
+
+// limit returns the limit against which a kind counts. Connections and jobs count separately, so that a pool of them
+// does not keep anybody from a shell.
+func (k Kind) limit() sessionLimit {
+	switch k {
+	case ToPort:
+		return sessionLimit{"forwards", maxForwards, "forwarded connections"}
+	case ToInstance:
+		return sessionLimit{"attaches", maxAttaches, "attached instances"}
 	}
-	count := 0
+	return sessionLimit{"execs", maxExecs, "commands in instances"}
+}
+
+// checkLimit returns LIMIT if there is no room for a session. The caller holds the lock.
+func (e *Sessions) checkLimit(kind Kind) error {
+	limit, count := kind.limit(), 0
 	for _, s := range e.sessions {
-		if (s.kind == ToPort) == (kind == ToPort) {
+		if s.kind.limit() == limit {
 			count++
 		}
 	}
-	if count < most {
+	if count < limit.most {
 		return nil
 	}
-	err := model.Errorf(model.Limit, "the limit of %d concurrent %s is reached: close some, or retry later", most, what)
-	err.Details = map[string]any{"limit": name}
+	err := model.Errorf(model.Limit, "the limit of %d concurrent %s is reached: close some, or retry later",
+		limit.most, limit.what)
+	err.Details = map[string]any{"limit": limit.name}
 	return err
 }
 
@@ -197,6 +214,7 @@ type Registry interface {
 // Agents asks an agent to join a session.
 type Agents interface {
 	Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest) (model.NodeUID, error)
+	Attach(ctx context.Context, id model.InstanceID, session string) (model.NodeUID, error)
 	Forward(ctx context.Context, id model.InstanceID, request model.ExecRequest) (model.NodeUID, error)
 	TransferVolume(ctx context.Context, session string, transfer model.VolumeTransfer) (model.NodeUID, error)
 }

@@ -69,6 +69,12 @@ func objectFaults() map[string]fault {
 			launchFirstInstance(t, cluster)
 			return func() { terminateFirstInstance(t, cluster) }
 		},
+		"QUEUE_BLOCKED": func(t *testing.T, cluster *testCluster) func() {
+			job := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Ephemeral: true, Queue: true}
+			job.NodeSelector = model.Map{"zone": "none"}
+			cluster.Launch(t, job)
+			return func() { terminateFirstInstance(t, cluster) }
+		},
 		"SERVICE_UNHEALTHY": func(t *testing.T, cluster *testCluster) func() {
 			deployServiceOnFirstInstance(t, cluster, "plain")
 			cluster.simulateCommand("plain", exitsWithError)

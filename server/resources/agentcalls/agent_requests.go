@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/protocol/agentport"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/controller"
 )
@@ -61,6 +63,14 @@ func (d *agentRequests) agent(uid model.NodeUID) *connectedAgent {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.agents[uid]
+}
+
+// awaitAgent gives the agent of a node a few seconds to connect, as it needs after its start or that of the server.
+func (d *agentRequests) awaitAgent(ctx context.Context, uid model.NodeUID) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for d.agent(uid) == nil && delay.Sleep(ctx, 50*time.Millisecond) {
+	}
 }
 
 // impliesSocketNudges reports whether agents with a feature take nudges on their connection. Other agents would answer

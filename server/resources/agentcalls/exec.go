@@ -53,6 +53,30 @@ func (r *Area) Forward(ctx context.Context, id model.InstanceID, request model.E
 	return r.openSession(ctx, id, request, "port "+strconv.Itoa(port))
 }
 
+// Attach has the agent of an instance's node give the streams of a session to the command that the instance is about
+// to run. CONFLICT: the instance does not wait for a caller.
+func (r *Area) Attach(ctx context.Context, id model.InstanceID, session string) (model.NodeUID, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
+		return "", err
+	}
+	i, err := base.ResolveInstance(r.ViewFor(ctx), id)
+	switch {
+	case err != nil:
+		return "", err
+	case !i.Attach:
+		return "", model.Errorf(model.Conflict, "instance %s was launched without attach: use muster logs --follow", i.ID)
+	case i.Status != model.Provisioning:
+		return "", model.Errorf(model.Conflict,
+			"instance %s is %s: a caller can attach only while it is PROVISIONING", i.ID, i.Status)
+	}
+	if err := r.CheckDeployer(ctx, func(k base.Deployer, v View) error { return k.CheckInstance(v, i) }); err != nil {
+		return "", err
+	}
+	r.Requests.awaitAgent(ctx, i.NodeUID)
+	request := model.ExecRequest{Session: session, Machine: i.Machine, Command: []string{}, Attach: true}
+	return r.inviteAgent(ctx, i.NodeUID, string(i.ID), request, "attach")
+}
+
 // sessionInstance returns an instance that can serve a request.
 func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*model.Instance, error) {
 	i, err := base.ResolveInstance(v, id)
@@ -97,7 +121,7 @@ func (r *Area) openSession(
 		return "", err
 	}
 	request.Machine = i.Machine
-	request.Transfer = nil
+	request.Transfer, request.Attach = nil, false
 	return r.inviteAgent(ctx, i.NodeUID, string(i.ID), request, audited)
 }
 

@@ -72,7 +72,7 @@ func (r *Area) InstanceLogs(
 	if err != nil {
 		return err
 	}
-	i, err := r.FindInstance(state.ScopeOf(ctx), string(in.ID))
+	i, err := r.FindLatestInstance(state.ScopeOf(ctx), string(in.ID))
 	if err != nil {
 		return err
 	}

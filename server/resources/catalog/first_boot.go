@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/internal/text/sshkeys"
 	"github.com/muster-cloud/muster/internal/text/textfile"
@@ -64,20 +62,21 @@ func digestKeysIn(userData string) string {
 // userDataStart matches the beginnings by which cloud-init recognises a text format.
 var userDataStart = lazy.Regexp(`^(?i)(#!|\s*(#cloud-|#include|#part-handler|## *template:|content-type:|mime-version:))`)
 
-// checkUserData refuses what cloud-init would skip with only a line in its log.
+// checkUserData refuses what is in no format of cloud-init. Only the parser of the image can judge the rest.
 func checkUserData(data string) error {
 	if !userDataStart().MatchString(data) {
 		return errors.New("it must begin with #! or #cloud-config; give the text itself, not base64 or a file name")
 	}
-	if !strings.HasPrefix(strings.TrimSpace(data), "#cloud-config") {
-		return nil
-	}
-	// Version 3 of the library is as lenient as cloud-init's PyYAML. A node expands no aliases.
-	return yaml.Unmarshal([]byte(data), new(yaml.Node))
+	return nil
 }
 
-// checkBoots refuses ssh keys and user data that would have no effect. image is nil for a local image of a node.
+// checkBoots refuses ssh keys and user data without a boot, and a caller with one. image is nil for a local image of a
+// node.
 func checkBoots(i *model.Instance, in *model.LaunchInstanceInput, image *model.Image) error {
+	if in.Attach && image != nil && mayBoot(in, image) {
+		return model.InvalidField("attach", "the instance would boot systemd, so there is no command to attach to; "+
+			"give a command")
+	}
 	if i.FirstBoot == nil || mayBoot(in, image) {
 		return nil
 	}

@@ -3,13 +3,15 @@ package volumes
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 )
 
 // WhyStillWritten names a program that is being removed, and still writes to the data of an instance that is to start.
-// It returns "" if there is none. With a node, only the programs on that node count.
+// Where the instance takes turns, any ephemeral instance counts too. It returns "" if there is no such program. With a
+// node, only the programs on that node count.
 //
 // Judge stops counting a writer when its removal is requested, so that its successor needs no consent. But a database
 // may take long to exit, and its successor must not start before.
@@ -26,9 +28,17 @@ func WhyStillWritten(v View, node model.NodeUID, i *model.Instance) string {
 			if writer := describeEndingWriter(whole, other); writer != "" {
 				return fmt.Sprintf("%s is stopping, and still writes to %s", writer, m.Name+m.HostPath)
 			}
+			if other.Reserved && waitsFor(i, other, m) {
+				return "another ephemeral instance writes to " + m.Name + m.HostPath
+			}
 		}
 	}
 	return ""
+}
+
+// waitsFor reports whether an instance, which may be nil, is not placed while another one writes to a mount's files.
+func waitsFor(i, other *model.Instance, m model.VolumeMount) bool {
+	return i != nil && other != nil && other.Ephemeral && slices.Contains(i.TakesTurnsAt, m.Name+m.HostPath)
 }
 
 // describeEndingWriter describes an instance that may still run although it or its app is being removed. It returns ""

@@ -268,6 +268,8 @@ func areIndependent(p, other party, m model.VolumeMount) bool {
 		return false
 	case isOneFile, isOneProject && (p.isJob || other.isJob): // one owner arranges them
 		return false
+	case waitsFor(p.instance, other.instance, m), waitsFor(other.instance, p.instance, m) && !other.instance.Reserved:
+		return false
 	}
 	return p.node == "" || other.node == "" || p.node == other.node // a node that is not chosen yet may be the same
 }

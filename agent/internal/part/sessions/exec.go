@@ -15,7 +15,11 @@ func (p *Part) serveSession(ctx context.Context, request model.ExecRequest) {
 	err := p.o.Streams.ServeExec(ctx, request.Session, func(ctx context.Context, s client.ExecStreams) model.ExecExited {
 		var exit driver.Exit
 		var err error
+		failed := model.ExitCannotRun
 		switch {
+		case request.Attach:
+			exit, err = p.serveCaller(ctx, request.Machine, s)
+			failed = model.ExitNoResult
 		case request.Transfer != nil:
 			exit, err = p.o.Volumes.ServeTransfer(ctx, *request.Transfer, s)
 		case request.Port != 0:
@@ -24,7 +28,7 @@ func (p *Part) serveSession(ctx context.Context, request model.ExecRequest) {
 			exit, err = p.execCommand(ctx, request, s)
 		}
 		if err != nil {
-			return model.ExecExited{Code: 126, Failure: model.Storable(err.Error(), model.MaxReasonBytes)}
+			return model.ExecExited{Code: failed, Failure: model.Storable(err.Error(), model.MaxReasonBytes)}
 		}
 		return model.ExecExited{Code: exit.Code, Failure: exit.Failure}
 	})

@@ -26,11 +26,14 @@ type probeDialer interface {
 }
 
 // Features returns the features of sessions that depend on the driver.
-func (p *Part) Features() []string {
+func (p *Part) Features() (features []string) {
 	if _, ok := p.o.Driver.(probeDialer); ok {
-		return []string{model.FeatureNodeProbes}
+		features = append(features, model.FeatureNodeProbes)
 	}
-	return nil
+	if _, ok := p.o.Driver.(driver.Attacher); ok {
+		features = append(features, model.FeatureAttach)
+	}
+	return features
 }
 
 // forwardPort relays between a session and a port of a machine, until both directions have ended.
@@ -54,8 +57,9 @@ func (p *Part) forwardPort(ctx context.Context, request model.ExecRequest, s cli
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	sending.Go(func() {
-		_, _ = io.Copy(conn, s.Stdin) // a program that reads no more may still have answered
-		closeWrite(conn)
+		if _, err := io.Copy(conn, s.Stdin); err == nil { // a program that reads no more may still have answered
+			closeWrite(conn)
+		}
 	})
 	if _, err := io.Copy(s.Stdout, conn); err != nil {
 		hangUp()
@@ -121,14 +125,8 @@ func (p *Part) addressesOf(machine string) []string {
 
 // assignedAddress returns the address of a machine in the cluster, or "".
 func (p *Part) assignedAddress(machine string) string {
-	desired, _ := p.node.Assignments()
-	if desired == nil {
-		return ""
-	}
-	for _, w := range desired.Instances {
-		if w.Machine == machine {
-			return w.Addr
-		}
+	if assigned := p.assignmentOf(machine); assigned != nil {
+		return assigned.Addr
 	}
 	return ""
 }

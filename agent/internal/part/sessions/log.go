@@ -22,7 +22,7 @@ func (p *Part) KeepLog(ctx context.Context, machine string) {
 	}
 }
 
-// NoteMachineChange wakes the requests that wait for output, so that they see the end of a machine at once.
+// NoteMachineChange wakes the requests and sessions that wait for a machine, so that they see its end at once.
 func (p *Part) NoteMachineChange() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

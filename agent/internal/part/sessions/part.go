@@ -22,6 +22,8 @@ type Node interface {
 	IsRegistered() bool
 	// Assignments returns the last assignments; nil: there are none yet.
 	Assignments() (desired *model.Assignments, fetched time.Time)
+	// Wants reports whether a machine should run, according to the last assignments.
+	Wants(machine string) bool
 	// Interval returns the time between heartbeats.
 	Interval() time.Duration
 	// TriggerFetch has the assignments fetched.
@@ -86,8 +88,9 @@ type Part struct {
 	hangUp   func()    // closes the connection; nil: there is none
 	openedAt time.Time // of the last connection
 	isLost   bool      // that connection has ended
-	// machineChanged is closed and replaced when a machine may have started or ended.
+	// machineChanged is closed and replaced when a machine, its assignment or its caller may have changed.
 	machineChanged chan struct{}
+	callers        map[string]*caller // by machine
 }
 
 // New returns a Part. Run starts its work.
@@ -98,6 +101,7 @@ func New(node Node, o Options) *Part {
 		connectDue:     loop.NewSignal(),
 		keptLogs:       keptlog.New(o.StateDir, model.EphemeralLogTTL),
 		machineChanged: make(chan struct{}),
+		callers:        map[string]*caller{},
 	}
 }
 

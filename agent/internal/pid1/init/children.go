@@ -44,7 +44,11 @@ func (s *server) reportExit(c *child) {
 		redirect(s.consolePipe, s.consolePipe)
 	}
 	c.output.flush()
-	_, _ = c.conn.Write(pid1.Exit{Status: *c.status, Stopping: s.stopping}.Bytes()) // the supervisor may be gone
+	exit := pid1.Exit{Status: *c.status, Stopping: s.stopping}
+	if c.caller != nil {
+		c.caller.reportExit(exit)
+	}
+	_, _ = c.conn.Write(exit.Bytes()) // the supervisor may be gone
 	_ = c.conn.Close()
 	if c.Kind == pid1.Entrypoint && !s.stopping {
 		s.exit(*c.status)

@@ -14,6 +14,7 @@ type output struct {
 	mu     sync.Mutex // held from a read until its write
 	from   int        // -1: closed
 	log    int
+	caller int // gets a copy; 0: none
 	buffer []byte
 }
 
@@ -47,8 +48,23 @@ func startOutput(from, log int) *output {
 		o.from = -1
 		_ = file.Close()
 		_ = syscall.Close(log)
+		o.dropCaller()
 	}()
 	return o
+}
+
+// addCaller takes over a descriptor that gets a copy of everything. Call it before anything is written.
+func (o *output) addCaller(fd int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.caller = fd
+}
+
+func (o *output) dropCaller() {
+	if o.caller != 0 {
+		_ = syscall.Close(o.caller)
+		o.caller = 0
+	}
 }
 
 func (o *output) copyOnce() error {
@@ -58,19 +74,24 @@ func (o *output) copyOnce() error {
 	if n == 0 {
 		return io.EOF
 	}
-	o.write(o.buffer[:max(n, 0)])
+	text := o.buffer[:max(n, 0)]
+	writeAll(o.log, text) // what a full disk refuses is dropped, so that the process continues
+	if o.caller != 0 && !writeAll(o.caller, text) {
+		o.dropCaller()
+	}
 	return err
 }
 
-// write drops what a full disk refuses, so that the process continues.
-func (o *output) write(b []byte) {
+// writeAll reports whether a descriptor has taken all bytes.
+func writeAll(fd int, b []byte) bool {
 	for len(b) > 0 {
-		n, err := syscall.Write(o.log, b)
+		n, err := syscall.Write(fd, b)
 		if err != nil && err != syscall.EINTR {
-			return
+			return false
 		}
 		b = b[max(n, 0):]
 	}
+	return true
 }
 
 // flush copies what has been written so far.

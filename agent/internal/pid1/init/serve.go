@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"math/bits"
 	"os"
 	"os/signal"
 	"sync"
@@ -36,7 +35,8 @@ type child struct {
 	pid1.Request
 	conn   *os.File
 	output *output
-	number int // in the order of their starts
+	caller *caller // nil: nobody has its streams
+	number int     // in the order of their starts
 
 	signalledAlone bool                // it got its stop signal, and its process group did not
 	status         *syscall.WaitStatus // nil: it runs
@@ -79,20 +79,32 @@ func serve() error {
 
 // takeOver replaces the standard descriptors by /dev/null and a pipe to the console, and returns the listener.
 func (s *server) takeOver() (int, error) {
-	listener, _, errno := syscall.Syscall(syscall.SYS_FCNTL, 0, syscall.F_DUPFD_CLOEXEC, 3)
-	console, _, errno2 := syscall.Syscall(syscall.SYS_FCNTL, 1, syscall.F_DUPFD_CLOEXEC, 3)
-	if errno != 0 || errno2 != 0 {
-		return -1, max(errno, errno2)
+	listener, err := duplicate(0)
+	if err != nil {
+		return -1, err
+	}
+	console, err := duplicate(1)
+	if err != nil {
+		return -1, err
 	}
 	null, err := syscall.Open(os.DevNull, syscall.O_RDWR|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return -1, err
 	}
-	if s.console, s.consolePipe, err = newOutput(int(console)); err != nil {
+	if s.console, s.consolePipe, err = newOutput(console); err != nil {
 		return -1, err
 	}
 	redirect(s.consolePipe, s.consolePipe)
-	return int(listener), errors.Join(syscall.Dup3(null, 0, 0), syscall.Close(null))
+	return listener, errors.Join(syscall.Dup3(null, 0, 0), syscall.Close(null))
+}
+
+// duplicate returns a copy of a descriptor that no program inherits.
+func duplicate(fd int) (int, error) {
+	copied, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(fd), syscall.F_DUPFD_CLOEXEC, 3)
+	if errno != 0 {
+		return -1, errno
+	}
+	return int(copied), nil
 }
 
 // redirect replaces the output of this process. Jobs of cron and others log by writing to /proc/1/fd/1.
@@ -118,7 +130,7 @@ func (s *server) handle(conn *os.File) {
 	message, fds := receive(conn)
 	request, ok := pid1.ParseRequest(message)
 	var err error = syscall.EINVAL
-	if ok && len(fds) == 2+bits.OnesCount8(request.Files&7) {
+	if ok && len(fds) == request.Descriptors() {
 		err = s.fork(&child{Request: request, conn: conn}, fds)
 	}
 	for _, fd := range fds {
@@ -137,7 +149,7 @@ func receive(conn *os.File) (message []byte, fds []int) {
 	if err != nil {
 		return nil, nil
 	}
-	message, control := make([]byte, 16), make([]byte, syscall.CmsgSpace(5*4))
+	message, control := make([]byte, 16), make([]byte, syscall.CmsgSpace(7*4))
 	var n, attached int
 	_ = raw.Read(func(fd uintptr) bool {
 		n, attached, _, _, err = syscall.Recvmsg(int(fd), message, control, syscall.MSG_CMSG_CLOEXEC)
@@ -165,7 +177,13 @@ func (s *server) fork(c *child, fds []int) error {
 	if s.stopping && c.Kind != pid1.Command {
 		return syscall.ESHUTDOWN
 	}
-	if c.Kind == pid1.Entrypoint {
+	if c.HasCaller() {
+		if err := s.connectCaller(c, files, rest[0], rest[1]); err != nil {
+			return err
+		}
+		defer syscall.Close(int(files[1]))
+		defer syscall.Close(int(files[2]))
+	} else if c.Kind == pid1.Entrypoint {
 		files[1], files[2] = uintptr(s.consolePipe), uintptr(s.consolePipe)
 	}
 	if c.Kind == pid1.Service && !isPipe(int(files[1])) || c.Kind != pid1.Command && s.policy.Terminal {
@@ -185,22 +203,25 @@ func (s *server) fork(c *child, fds []int) error {
 	s.started++
 	c.number = s.started
 	s.children[pid] = c
+	if c.caller != nil {
+		go s.killAtCutInput(c)
+	}
 	return nil
 }
 
 // connectOutput replaces the log in files by a pipe or terminal that is copied to it. The caller closes files[1].
 func (s *server) connectOutput(c *child, files []uintptr) error {
-	log, _, errno := syscall.Syscall(syscall.SYS_FCNTL, files[1], syscall.F_DUPFD_CLOEXEC, 3)
-	if errno != 0 {
-		return errno
+	log, err := duplicate(int(files[1]))
+	if err != nil {
+		return err
 	}
 	open := newOutput
 	if s.policy.Terminal {
 		open = newTerminal
 	}
-	output, end, err := open(int(log))
+	output, end, err := open(log)
 	if err != nil {
-		return errors.Join(err, syscall.Close(int(log)))
+		return errors.Join(err, syscall.Close(log))
 	}
 	c.output = output
 	files[1], files[2] = uintptr(end), uintptr(end)

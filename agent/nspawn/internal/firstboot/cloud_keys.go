@@ -7,33 +7,41 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v4"
+
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/text/sshkeys"
 )
 
 // Before 26.1, cloud-init authorizes the public-keys of its meta-data and the ssh_authorized_keys of user data for root
-// without their options. So a key with options reaches it only as a setting of the default user.
+// without their options. The script of installCheck restores them. Without that script, a key with options reaches
+// cloud-init only as a setting of the default user.
 
 // keysConfig overrides cloudConfig, because its name sorts later.
 const keysConfig = "/etc/cloud/cloud.cfg.d/99_muster_keys.cfg"
 
 // seedKeys writes the meta-data, and has cloud-init authorize keys for its default user. It writes JSON, which is YAML.
-func seedKeys(root machine.Rootfs, metaData map[string]any, keys []string, logins cloudLogins) error {
+func seedKeys(root machine.Rootfs, metaData map[string]any, keys []string) error {
+	var earlier struct {
+		DisableRoot bool `json:"disable_root"`
+	}
+	text, _ := root.Text(keysConfig, maxSeedBytes)
+	_ = json.Unmarshal([]byte(text), &earlier) // only a clone has the file
+	isChecked := root.Has(checkFile)
 	config := map[string]any{}
-	wouldLoseOptions := !logins.DisableRoot && slices.ContainsFunc(logins.Keys, sshkeys.HasOptions)
-	shieldsRoot := wouldLoseOptions || logins.IsUnreadable
-	if shieldsRoot {
+	if isChecked || earlier.DisableRoot {
 		config["disable_root"] = true // only for the keys that cloud-init itself gives to root
 	}
 	public, ofUser := []string{}, []string{}
 	for _, key := range keys {
-		if shieldsRoot || sshkeys.HasOptions(key) {
+		wouldHarmRoot := earlier.DisableRoot || sshkeys.HasOptions(key)
+		if wouldHarmRoot && !isChecked {
 			ofUser = append(ofUser, key)
 		} else {
 			public = append(public, key)
 		}
 	}
-	if len(ofUser) > 0 && logins.AllowLaunchKeys {
+	if len(ofUser) > 0 {
 		config["system_info"] = map[string]any{"default_user": map[string]any{"ssh_authorized_keys": ofUser}}
 	}
 	metaData["public-keys"] = public
@@ -64,15 +72,20 @@ func replaceSeededKeys(root machine.Rootfs, keys []string) error {
 	if json.Unmarshal([]byte(text), &metaData) != nil || metaData == nil {
 		return nil // seedCloudInit has not written it
 	}
-	return seedKeys(root, metaData, keys, seededLogins(root))
+	return seedKeys(root, metaData, keys)
 }
 
 // maxSeedBytes is more than a launch can write to a file of the seed.
 const maxSeedBytes = 1 << 20
 
-func seededLogins(root machine.Rootfs) cloudLogins {
-	userData, _ := root.Text(seedDir+"user-data", maxSeedBytes)
-	return readLogins(userData)
+// keysOfUserData returns the ssh_authorized_keys in the configuration that cloud-init has made of the user data.
+func keysOfUserData(root machine.Rootfs) []string {
+	var merged struct {
+		Keys []string `yaml:"ssh_authorized_keys"`
+	}
+	text, _ := root.Text(instanceDir(root)+"cloud-config.txt", maxSeedBytes)
+	_ = yaml.Unmarshal([]byte(text), &merged) // cloud-init has authorized no value of another type
+	return merged.Keys
 }
 
 // RestoreKeyOptions repairs a root that muster 0.6.0 has seeded. Each of root's keys gets back the options that
@@ -85,7 +98,7 @@ func RestoreKeyOptions(root machine.Rootfs) error {
 	if json.Unmarshal([]byte(text), &seed) != nil || root.Has(keysConfig) {
 		return nil // muster has not seeded it, or has kept the options
 	}
-	keys := slices.Concat(seed.Keys, seededLogins(root).Keys)
+	keys := slices.Concat(seed.Keys, keysOfUserData(root))
 	if !slices.ContainsFunc(keys, sshkeys.HasOptions) {
 		return nil
 	}
@@ -97,6 +110,10 @@ func RestoreKeyOptions(root machine.Rootfs) error {
 		if err := writeFile(root, rootKeysFile, restored, 0o600); err != nil {
 			return err
 		}
+	}
+	// The file also marks the root as repaired.
+	if err := writeJSON(root, keysConfig, map[string]any{"disable_root": true}, 0o644); err != nil {
+		return err
 	}
 	return replaceSeededKeys(root, seed.Keys)
 }

@@ -2,7 +2,6 @@ package firstboot_test
 
 import (
 	"crypto/ed25519"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
@@ -45,18 +44,11 @@ func wantWords(t *testing.T, root machine.Rootfs, file, want string) {
 
 func TestApply_GivesCloudInitNoOptionsToStrip(t *testing.T) {
 	const plain, limited, both = "plain-key", "restrict, limited-key", "plain-key restrict, limited-key"
-	own := "#cloud-config\nssh_authorized_keys:\n- "
-	ownLimited := own + options + newKey("own")
-	archive := "Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Transfer-Encoding: base64\n\n" +
-		base64.StdEncoding.EncodeToString([]byte(ownLimited)) + "\n--b--\n"
 	for name, c := range map[string]struct{ userData, root, public, config string }{
-		"no user data":             {"", both, plain, limited},
-		"its own plain key":        {own + newKey("own"), both, plain, limited},
-		"its own key with options": {ownLimited, both, "", both + " disable_root"},
-		"the same in an archive":   {archive, both, "", both + " disable_root"},
-		"it disables root":         {"#cloud-config\ndisable_root: yes", "", plain, limited},
-		"it cannot be parsed":      {"#cloud-config\nruncmd: [ls", "", "", both + " disable_root"},
-		"it refuses the keys":      {"#cloud-config\nallow_public_ssh_keys: false", "", plain, ""},
+		"no user data": {"", both, plain, limited},
+		"a script":     {"#!/bin/sh", both, plain, limited},
+		// The script in the instance unlocks root's keys, with their options.
+		"a configuration": {"#cloud-config", "", both, "disable_root"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := newRoot(t, "/usr/bin/cloud-init", keysConfig)
@@ -84,12 +76,13 @@ func TestApply_KeepsTheOptionsInAClone(t *testing.T) {
 }
 
 func TestRestoreKeyOptions_RepairsOnlyUneditedLinesOnce(t *testing.T) {
+	const instanceDir = "/var/lib/cloud/instances/i/"
 	plain, stripped, edited, own := newKey("plain-key"), newKey("two words"), newKey("edited"), newKey("own")
 	authorized := strings.Join([]string{plain, stripped, edited + " by its owner", own, ""}, "\n")
-	root := newRoot(t, rootKeys, seedDir+"meta-data")
-	metaData := fmt.Sprintf(`{"public-keys": [%q, %q, %q]}`, plain, options+stripped, options+edited)
+	root := newRoot(t, rootKeys, seedDir+"meta-data", instanceDir+"cloud-config.txt")
+	metaData := fmt.Sprintf(`{"instance-id": "i", "public-keys": [%q, %q, %q]}`, plain, options+stripped, options+edited)
 	err := errors.Join(root.ReplaceFile(seedDir, "meta-data", metaData, 0o600),
-		root.ReplaceFile(seedDir, "user-data", "#cloud-config\nssh_authorized_keys:\n- "+options+own, 0o600))
+		root.ReplaceFile(instanceDir, "cloud-config.txt", "#cloud-config\nssh_authorized_keys:\n- "+options+own, 0o600))
 	repaired := strings.NewReplacer(stripped, options+stripped, own, options+own).Replace(authorized)
 	for _, want := range []string{repaired, authorized} { // the second time, the owner has removed the options
 		err = errors.Join(err, root.ReplaceFile("/root/.ssh", "authorized_keys", authorized, 0o600), firstboot.RestoreKeyOptions(root))

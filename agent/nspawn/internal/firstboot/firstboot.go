@@ -32,15 +32,11 @@ func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error
 	if !hasCloudInit(root) {
 		return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, userData))
 	}
-	logins := readLogins(userData)
-	if err := errors.Join(failIfUnusable(root, userData, logins), allowHostname(root, userData)); err != nil {
+	if err := seedCloudInit(root, spec, first); err != nil {
 		return err
 	}
-	if err := seedCloudInit(root, spec, first, logins); err != nil {
-		return err
-	}
-	if !logins.admitsRoot() {
-		return nil
+	if needsCloudInit(userData) {
+		return nil // it may disable root
 	}
 	return authorizeKeys(root, first.SSHKeys)
 }

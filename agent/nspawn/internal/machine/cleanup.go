@@ -34,6 +34,7 @@ func (e *Ending) setReason(code model.ReasonCode, detail string) {
 		model.BecauseNodeOutOfMemory: model.ReasonNodeOutOfMemory,
 		model.BecauseNodeRestarted:   "the host was restarted",
 		model.BecauseLeaseExpired:    model.LeaseExpired,
+		model.BecauseLifetimeExpired: "it has reached its maximum lifetime",
 	}[code] + detail
 	if code == model.BecauseStartFailed {
 		e.Code = nil
@@ -50,6 +51,9 @@ type Result struct {
 	Code    model.ReasonCode    // why it ended; empty: see reason
 	Reason  string              // the same without a code; empty: see the status
 	Cut     bool                // the launch was interrupted
+
+	NotStarted  *driver.Exit // see Ending
+	HasBadMount bool         // the Failure is that of a mount which the launch has asked for
 }
 
 // With adds what the supervisor has seen of the end.
@@ -58,6 +62,8 @@ func (res Result) With(o shim.Outcome, r Record) Result {
 	res.vague = o.OfNspawn && !r.Boot && o.Status.ExitStatus() == 255
 	if o.Expired {
 		res.Code = model.BecauseLeaseExpired
+	} else if o.Outlived {
+		res.Code = model.BecauseLifetimeExpired
 	} else if o.Terminated && systemdconn.HostStops() {
 		res.Code = model.BecauseNodeRestarted
 	}
@@ -98,7 +104,9 @@ func (m Machine) judge(res Result, oom bool) Ending {
 	default:
 		e.setReason(model.BecauseExited, strconv.Itoa(*e.Code))
 	}
-	e.NotCreated = e.ReasonCode == model.BecauseStartFailed && !res.Ready
+	isOwnMistake := res.HasBadMount || oom
+	e.NotCreated = e.ReasonCode == model.BecauseStartFailed && !res.Ready && !isOwnMistake
+	e.NotStarted = res.NotStarted
 	return e
 }
 

@@ -45,6 +45,8 @@ type ExecOrder struct {
 	Window *driver.Window `json:"window"`
 	// KeepsBackground leaves the other processes of the group running if the command ends by itself.
 	KeepsBackground bool `json:"keepsBackground,omitempty"`
+	// HoldsInput reports that the supervisor inherits the descriptors of a pid1.InputHold.
+	HoldsInput bool `json:"holdsInput,omitempty"`
 }
 
 // ExecNews is a message to the agent. The first one reports that the command runs, with its terminal attached if it has
@@ -79,7 +81,7 @@ func (o ExecOrder) Run(stdio [3]*os.File, control *os.File, aside cgroup.Group) 
 		}
 		exit, isKilled, err = watchOver(c, control, terminal, o.Group)
 	} else {
-		exit, err = notStarted(err), nil
+		exit, err = NotStarted(err), nil
 	}
 	if o.KeepsBackground && !isKilled {
 		o.Group.RemoveEmpty()
@@ -108,8 +110,8 @@ func removeAbandonedGroups(beside cgroup.Group) {
 	}
 }
 
-// notStarted describes a command that could not be started, with the exit status that shells use.
-func notStarted(err error) driver.Exit {
+// NotStarted describes a command that could not be started, with the exit status that shells use.
+func NotStarted(err error) driver.Exit {
 	exit := driver.Exit{Code: 126, Failure: model.Printable(err.Error(), model.MaxReasonBytes)}
 	if errors.Is(err, fs.ErrNotExist) {
 		exit.Code = 127

@@ -112,6 +112,9 @@ func (c *InitChild) request(o Order, cmd *exec.Cmd) (*net.UnixConn, error) {
 			fds, request.Files = append(fds, int(f.Fd())), request.Files|1<<n
 		}
 	}
+	for _, f := range cmd.ExtraFiles {
+		fds = append(fds, int(f.Fd()))
+	}
 	if err = errors.Join(pair.SetDeadline(c.deadline), passCredentials(pair)); err == nil {
 		if _, _, failed := c.Conn.WriteMsgUnix(request.Bytes(), unix.UnixRights(fds...), nil); failed != nil {
 			err = noAnswer(failed)

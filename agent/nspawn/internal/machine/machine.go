@@ -79,6 +79,8 @@ type Record struct {
 	Standalone bool `json:"standalone,omitempty"`
 	// AllAddressFamilies turns off the filter of sockets that systemd-nspawn has since version 261.
 	AllAddressFamilies bool `json:"allAddressFamilies,omitempty"`
+	// LifetimeEnd is the end of Spec.Lifetime, as a shim.BootTime; 0: no limit.
+	LifetimeEnd time.Duration `json:"lifetimeEnd,omitempty"`
 }
 
 // Progress describes a live machine. The supervisor stores it.
@@ -107,6 +109,8 @@ type Ending struct {
 	// ReasonCode is missing in the records of older supervisors.
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
 	NotCreated bool             `json:"notCreated,omitempty"` // see driver.Status
+	// NotStarted is set if the entrypoint could not be executed.
+	NotStarted *driver.Exit `json:"notStarted,omitempty"`
 }
 
 // Record reads the record of the launch.

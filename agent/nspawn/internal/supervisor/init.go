@@ -150,7 +150,22 @@ func (s *supervisor) startEntrypoint() (err error) {
 		s.payload, _ = s.progress.Payload.Open() // the status also comes from muster-init
 		return err
 	}
-	return s.entrypoint.Start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })
+	err = s.entrypoint.Start(o, leader, join, s.entrypointStreams)
+	for _, f := range s.caller {
+		_ = f.Close() // muster-init has copies
+	}
+	if err != nil && !errors.Is(err, machine.ErrMachineEnded) {
+		s.result.NotStarted = new(machine.NotStarted(err))
+	}
+	return err
+}
+
+// entrypointStreams returns a command with the files of the caller. Without a caller, muster-init chooses them.
+func (s *supervisor) entrypointStreams() (*exec.Cmd, error) {
+	if len(s.caller) == 0 {
+		return &exec.Cmd{}, nil
+	}
+	return &exec.Cmd{Stdin: s.caller[0], Stdout: s.caller[1], Stderr: s.caller[2], ExtraFiles: s.caller[3:]}, nil
 }
 
 // applyContainerSettings gives a machine Docker's defaults and its own settings.

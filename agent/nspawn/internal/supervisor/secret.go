@@ -18,20 +18,11 @@ import (
 )
 
 func receiveSecrets(agent *os.File) (values map[string][]byte, err error) {
-	control := make([]byte, unix.CmsgSpace(4))
-	_, n, _, _, err := unix.Recvmsg(int(agent.Fd()), make([]byte, 1), control, unix.MSG_CMSG_CLOEXEC|unix.MSG_DONTWAIT)
-	if err != nil {
-		return nil, err
-	}
-	messages, err := unix.ParseSocketControlMessage(control[:n])
-	if len(messages) == 0 {
+	_, files, err := receiveFromAgent(agent)
+	if len(files) == 0 {
 		return nil, cmp.Or(err, io.ErrUnexpectedEOF)
 	}
-	fds, err := unix.ParseUnixRights(&messages[0])
-	if len(fds) == 0 {
-		return nil, cmp.Or(err, io.ErrUnexpectedEOF)
-	}
-	memory := os.NewFile(uintptr(fds[0]), "secrets")
+	memory := files[0]
 	defer memory.Close()
 	err = gob.NewDecoder(io.NewSectionReader(memory, 0, math.MaxInt64)).Decode(&values)
 	return values, err

@@ -37,6 +37,7 @@ type supervisor struct {
 	mounts   *mounts.Plan
 
 	entrypoint *machine.InitChild // nil: muster-init has started none for this supervisor
+	caller     []*os.File         // see OpenGate
 	connected  bool               // the agent has sent NetworkIsUp
 	requested  bool               // it has been sent networkIsWanted
 	bootOrder  []byte             // what muster-init waits for before it boots; nil: nothing
@@ -71,6 +72,7 @@ func (s *supervisor) supervise(verb string) (err error) {
 	}
 	if err != nil {
 		s.result.Failure = errors.Join(err, s.record.Group.Kill()).Error()
+		_, s.result.HasBadMount = errors.AsType[mountError](err)
 	}
 	plan := s.plan()
 	if s.result == (machine.Result{Running: true, Ready: true}) { // muster-shim would forget anything else
@@ -95,6 +97,7 @@ func (s *supervisor) plan() shim.Plan {
 		Lease:      s.record.Spec.Lease,
 		LeaseEnd:   s.DeadlineFile(machine.LeaseEnd),
 		PauseEnd:   s.DeadlineFile(machine.PauseEnd),
+		Lifetime:   shim.Lifetime{End: s.record.LifetimeEnd, Grace: s.record.StopGraceOr(s.record.Spec.LifetimeGrace)},
 	}
 	if s.record.Init == nil {
 		p.Services = filepath.Join(s.State, "processes", "machines", s.Name+".")
@@ -136,7 +139,7 @@ func (s *supervisor) run() (err error) {
 		return err
 	}
 	if err := s.attachMounts(); err != nil {
-		return err
+		return mountError{err}
 	}
 	s.markRoutineBoot()
 	s.ReportStep(failpoint.SuperviseMounted)

@@ -15,6 +15,9 @@ import (
 	"github.com/muster-cloud/muster/internal/volume/upload"
 )
 
+// mountError is the failure of a mount that the launch has asked for. It says nothing about other launches on the node.
+type mountError struct{ error }
+
 // stagedAt returns where the supervisor mounts a machine's n-th bind, for systemd-nspawn to mount it from there.
 func stagedAt(n int) string {
 	return filepath.Join(machine.RuntimeDir, "muster.volumes", strconv.Itoa(n))
@@ -25,7 +28,7 @@ func stagedAt(n int) string {
 func stageBinds(r machine.Record) error {
 	for n, b := range r.Binds {
 		if err := stageBind(b, stagedAt(n)); err != nil {
-			return fmt.Errorf("mount %s at %s: %w", filepath.Join(b.Root, b.Rel), b.At, err)
+			return mountError{fmt.Errorf("mount %s at %s: %w", filepath.Join(b.Root, b.Rel), b.At, err)}
 		}
 	}
 	return nil

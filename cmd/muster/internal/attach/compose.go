@@ -37,6 +37,8 @@ func (c Command) Exec(ctx context.Context, cli *kit.CLI, api *client.Client, rep
 
 // RunOnce runs the command as soon as a one-off service is ready, and removes that.
 func (c Command) RunOnce(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) error {
+	ctx, restoreSignals := CatchHangUp(ctx)
+	defer restoreSignals()
 	defer removeOneOff(ctx, cli, api, s)
 	if err := awaitOneOff(ctx, cli, &Target{API: api, Instance: s.InstanceID, Service: s}); err != nil {
 		return err

@@ -24,6 +24,7 @@ const (
 	InstanceTerminated InstanceGoal = "TERMINATED"
 
 	InstanceCloned InstanceGoal = "cloned" // of a clone that is to stay stopped
+	InstancePlaced InstanceGoal = "placed" // of an instance in the queue
 )
 
 // judge decides whether an instance has reached the goal, can no longer reach it, or still can. i is nil if the
@@ -31,6 +32,9 @@ const (
 func (g InstanceGoal) judge(i *client.Instance) kit.Verdict {
 	if i == nil {
 		return kit.VerdictOf(g == InstanceTerminated)
+	}
+	if g == InstancePlaced && i.Status != model.Pending {
+		return kit.VerdictOf(i.Desired == model.WantRunning)
 	}
 	if i.Ephemeral && i.Desired == model.WantTerminated {
 		return g.judgeEphemeralEnd(i)

@@ -28,6 +28,7 @@ const (
 	ExecFailed   = 125 // muster exec; the same as in docker and env
 	CannotRun    = 126
 	Interrupted  = 130 // 128 + SIGINT, as in shells
+	BrokenPipe   = 141 // 128 + SIGPIPE
 )
 
 // WaitError reports that --wait did not reach its goal.

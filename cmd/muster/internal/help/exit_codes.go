@@ -23,15 +23,12 @@ const exitCodesText = `muster's exit codes, for scripts:
    12  muster server, only under systemd: the server was removed from its cluster
   130  interrupted, for example by Ctrl-C
 
-muster exec and muster run exit with the exit code of the command, or with 128 plus the
-signal number if a signal killed it. Otherwise:
+muster exec, muster run and muster instance launch --attach exit with the exit code of the
+command, or with 128 plus the signal number if a signal killed it. Otherwise:
 
-  125  muster failed: for example, the instance does not exist or the connection was lost
+  125  muster failed, lost output, or ended an attached command, as at --max-lifetime
   126  the command could not be run
   127  the command was not found
-
-muster instance launch --attach exits with the exit code of the command, or with 125 if
-the command has none.
 
 An error goes to standard error, as muster: PROBLEM; NEXT STEP. Other lines can come
 before or after it.

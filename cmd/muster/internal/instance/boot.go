@@ -57,12 +57,23 @@ func checkUserData(ctx context.Context, cli *kit.CLI, api *client.Client, launch
 	case status == model.UserDataSucceeded:
 		return nil
 	case status == model.UserDataFailed && !mayBeRepaired:
-		return userDataError(booted.ID, booted.UserDataFailedUnit)
+		return userDataError(ctx, cli, api, booted.ID, booted.UserDataFailedUnit)
 	}
 	return checkUserDataUnits(ctx, cli, api, booted.ID)
 }
 
-func userDataError(id model.InstanceID, unit string) error {
+// userDataError returns the failure of a unit. If cloud-init has skipped the user data, it first prints the reason.
+func userDataError(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID, unit string) error {
+	if unit == userdata.CheckUnit {
+		ctx, cancel := context.WithTimeout(ctx, userDataPatience)
+		defer cancel()
+		var reason strings.Builder
+		read := model.ExecRequest{Command: strings.Fields("journalctl -b -q -o cat -n 20 -t muster-check")}
+		_, _ = api.Exec(ctx, id, read, client.ExecStreams{Stdout: &reason}) // the log has the reason too
+		for line := range strings.Lines(reason.String()) {
+			cli.Notify("%s", output.OneLine(strings.TrimSuffix(line, "\n")))
+		}
+	}
 	return &exit.WaitError{Text: userdata.DescribeFailure(string(id), output.OneLine(unit))}
 }
 
@@ -84,7 +95,7 @@ func checkUserDataUnits(ctx context.Context, cli *kit.CLI, api *client.Client, i
 	}
 	for line := range strings.Lines(units.String()) {
 		if unit, _, _ := strings.Cut(line, " "); userdata.RunsIn(unit) {
-			return userDataError(id, unit)
+			return userDataError(ctx, cli, api, id, unit)
 		}
 	}
 	return nil

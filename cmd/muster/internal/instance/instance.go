@@ -146,7 +146,7 @@ func instanceShowCommand(cli *kit.CLI) *cobra.Command {
 		Use: "show INSTANCE", Short: "Show the status and settings of an instance",
 		Args: kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
-			instance, err := api.Instance(c.Context(), model.InstanceID(args[0]))
+			instance, err := api.LatestInstance(c.Context(), model.InstanceID(args[0]))
 			if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/attach"
 	"github.com/muster-cloud/muster/cmd/muster/internal/await"
 	"github.com/muster-cloud/muster/cmd/muster/internal/consent"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -33,8 +34,9 @@ instance runs the entrypoint and the command of such an image. To run another co
 write it after --.
 
 An --ephemeral instance runs its command once, and is terminated when the command ends.
---attach then prints the output, and exits with the command's exit code, or with 125 if
-the command could not start or did not exit by itself. Ctrl-C terminates the instance.
+With --attach it works like docker run --rm: the command writes to your standard output
+and error, reads your input with -i, and has the exit codes of muster exec. Ctrl-C, a
+closed terminal or a closed pipe terminates the instance.
 
 --file reads the settings from YAML, with the field names of LaunchInstanceInput in the
 GraphQL schema. Write cpus, memory and disk as you would for the flags. Flags override
@@ -47,6 +49,7 @@ const launchExamples = `  muster instance launch --type NANO --wait
   muster instance launch --type SMALL --image nginx --wait
   muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
   muster instance launch --image alpine --ephemeral --max-lifetime 1h --attach -- ./test.sh
+  muster instance launch --type SMALL -v data:/data:ro --ephemeral --attach -- tar -c /data >data.tar
   muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
   muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m
   muster instance launch --cpus 1.5 --memory 3G --disk 10G --label team=shop
@@ -125,6 +128,9 @@ func (l *launchFlags) launch(ctx context.Context, cli *kit.CLI, input model.Laun
 	launchCtx := ctx
 	if l.once.attach { // after Ctrl-C, the answer says which instance to terminate
 		launchCtx = context.WithoutCancel(ctx)
+		var restoreSignals func()
+		ctx, restoreSignals = attach.CatchHangUp(ctx)
+		defer restoreSignals()
 	}
 	var outcome client.Outcome
 	launch := func() (instance *client.Instance, err error) {
@@ -143,7 +149,7 @@ func (l *launchFlags) launch(ctx context.Context, cli *kit.CLI, input model.Laun
 	}
 	noteMissingSystemd(ctx, cli, api, input)
 	if l.once.attach {
-		return attach(ctx, cli, api, instance)
+		return attach.RunInstance(ctx, cli, api, instance, l.once.stdin)
 	}
 	booted, err := awaitAndPrint(ctx, cli, api, instance, newWait(l.wait, await.InstanceRunning))
 	if err != nil {

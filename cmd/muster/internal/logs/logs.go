@@ -84,7 +84,7 @@ func logID(ctx context.Context, api *client.Client, kinds, given string) (string
 		}
 		return string(s.ID), nil
 	case kinds == "INSTANCE" && !naming.IsServiceID(given) && !naming.IsInstanceID(given):
-		i, err := api.Instance(ctx, model.InstanceID(given))
+		i, err := api.LatestInstance(ctx, model.InstanceID(given))
 		if err != nil {
 			return "", err
 		}
@@ -96,5 +96,11 @@ func logID(ctx context.Context, api *client.Client, kinds, given string) (string
 		}
 		return string(o.ID), nil
 	}
-	return kit.ResolveName(ctx, api, given)
+	id, err := kit.ResolveName(ctx, api, given)
+	if code := model.CodeOf(err); code == model.NotFound || code == model.Conflict {
+		if job, _ := api.LatestInstance(ctx, model.InstanceID(given)); job != nil && job.Desired == model.WantTerminated {
+			return string(job.ID), nil
+		}
+	}
+	return id, err
 }

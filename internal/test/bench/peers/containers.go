@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"os"
@@ -128,19 +129,30 @@ func measureLaunches(results *table, podmanRun string, launches int) {
 	}
 }
 
-// measureEphemeralRuns records the time from the start of a command line until it exits with the code of `true`.
+// measureEphemeralRuns records the time from the start of a command line until it exits with the code of its command.
 func measureEphemeralRuns(results *table, podmanRun string, runs int) {
 	const roomy = "--cpus 1 --memory 64M" // a low limit would throttle the start
-	podmanRun = strings.Replace(podmanRun, "--detach", "--rm", 1)
-	times := map[string][]float64{}
+	engines := map[string]string{
+		"muster": "./muster instance launch --image web " + roomy + " --ephemeral --attach -i --",
+		"podman": strings.Replace(podmanRun, "--detach", "--rm -i", 1) + " " + roomy + " web",
+	}
+	data := make([]byte, 100_000_000)
+	_, _ = rand.Read(data)
+	check(os.WriteFile("data", data, 0o600))
+	for engine, run := range engines {
+		check(os.WriteFile(engine+".sh", []byte(run+" cat <data | cmp - data"), 0o600))
+	}
+	once, piped := map[string][]float64{}, map[string][]float64{}
 	for range runs {
-		times["muster"] = append(times["muster"],
-			execute("./muster instance launch --image web %s --ephemeral --attach -- true", roomy))
-		times["podman"] = append(times["podman"], execute("%s %s web true", podmanRun, roomy))
+		for engine, run := range engines {
+			once[engine] = append(once[engine], execute("%s true", run))
+			piped[engine] = append(piped[engine], execute("sh %s.sh", engine))
+		}
 	}
 	for _, engine := range []string{"muster", "podman"} {
-		all := times[engine]
-		results.add("run `true` once, until its exit code", engine, "%.0f ms, at best %.0f", median(all), slices.Min(all))
+		const format = "%.0f ms, at best %.0f"
+		results.add("run `true` once, until its exit code", engine, format, median(once[engine]), slices.Min(once[engine]))
+		results.add("pipe 100 MB through `cat`", engine, format, median(piped[engine]), slices.Min(piped[engine]))
 	}
 }
 
@@ -150,6 +162,7 @@ func preparePodman(dir string) (podman, run string) {
 	execute("install -D /bin/busybox files/bin/httpd")
 	execute("ln -s httpd files/bin/sh")
 	execute("ln -s httpd files/bin/true")
+	execute("ln -s httpd files/bin/cat")
 	execute("tar -cf files.tar -C files .")
 	podman = "podman --root " + dir + "/podman --storage-driver overlay --runtime runc --cgroup-manager cgroupfs " +
 		"--events-backend file --network-config-dir " + dir + "/networks"

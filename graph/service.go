@@ -62,7 +62,7 @@ func (r *mutationResolver) DeployService(
 		Service:     outcome.Object,
 		Created:     outcome.Created,
 		Differences: pointers(outcome.Differences),
-		Warnings:    pointers(r.registry.Seen(ctx).DeploymentWarnings(outcome.Object)),
+		Warnings:    pointers(r.registry.Seen(ctx).NewServiceWarnings(outcome.Object)),
 		Revision:    outcome.Revision,
 	}, nil
 }
@@ -78,6 +78,7 @@ func (r *mutationResolver) RegisterService(
 		Service:     outcome.Object,
 		Created:     outcome.Created,
 		Differences: pointers(outcome.Differences),
+		Warnings:    pointers(r.registry.Seen(ctx).NewServiceWarnings(outcome.Object)),
 		Revision:    outcome.Revision,
 	}, err
 }

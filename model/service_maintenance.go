@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -15,6 +16,12 @@ const MaintenanceSequence = "maintenance"
 
 // MaxMaintenance is the longest duration of a maintenance that ends by itself.
 const MaxMaintenance = 365 * 24 * time.Hour
+
+// The highest numbers of maintenances for nodes and selectors: of one project's keys, and of all other keys.
+const (
+	MaxProjectMaintenances  = 100
+	MaxOperatorMaintenances = 1000
+)
 
 // MaintenanceID identifies a maintenance, such as mnt-3.
 type MaintenanceID string
@@ -34,7 +41,16 @@ type Maintenance struct {
 	OfNode bool              `json:"ofNode"` // its target is a node
 	// ByRegistrar reports that a REGISTRAR key has set it, and not an operator.
 	ByRegistrar bool `json:"byRegistrar,omitempty"`
-	// Edition counts the changes of Reason and Until.
+	// IsStanding reports that it also covers the services that match later, and lasts without any. Otherwise it goes with
+	// its last service, as those of a REGISTRAR and of 0.13.0 do.
+	IsStanding bool `json:"isStanding,omitempty"`
+	// Scope has the nodes or the project of the key that has set a standing maintenance, and SetBy is that key.
+	Scope KeyScope `json:"scope,omitzero"`
+	SetBy KeyID    `json:"setBy,omitempty"`
+	// StartsAt is the time that the request has given, if any. IsPlanned is true until the maintenance has begun.
+	StartsAt  time.Time `json:"startsAt,omitzero"`
+	IsPlanned bool      `json:"isPlanned,omitempty"`
+	// Edition counts the changes that requests have made.
 	Edition int `json:"edition,omitempty"`
 	// SelectorText is the selector in the format of 0.12.0, as MaintenanceTarget.SelectorText returns it.
 	SelectorText string `json:"selector,omitempty"`
@@ -53,6 +69,20 @@ type MaintenanceRef struct {
 	ID          MaintenanceID `json:"id"`
 	Edition     int           `json:"edition,omitempty"` // so that each change gives the service a new settingsVersion
 	ByRegistrar bool          `json:"byRegistrar,omitempty"`
+	IsStanding  bool          `json:"isStanding,omitempty"`
+	// IsLate reports that the service began to match later, so that no request for the maintenance has listed it.
+	IsLate bool `json:"isLate,omitempty"`
+}
+
+// IsLateFor returns MaintenanceRef.IsLate for one of the maintenances.
+func (c Coverage) IsLateFor(id MaintenanceID) bool {
+	return slices.ContainsFunc(c.By, func(ref MaintenanceRef) bool { return ref.ID == id && ref.IsLate })
+}
+
+// MayBeForgotten reports whether the service that has this copy stays out for ever, although no request has listed it.
+func (m *Maintenance) MayBeForgotten() bool {
+	isListed := func(ref MaintenanceRef) bool { return !ref.IsLate }
+	return m.Until == nil && m.ID != "" && !slices.ContainsFunc(m.Coverage.By, isListed)
 }
 
 // CoveredSince returns when the service that has this copy went into maintenance.
@@ -79,7 +109,8 @@ func (m *Maintenance) TargetKey() string {
 
 // MaintenanceTarget is what a maintenance was set for. It has one of ServiceID, NodeID and Selector.
 type MaintenanceTarget struct {
-	ServiceID *ServiceID `json:"serviceId,omitempty"` // it follows a lease that returns with a new id
+	ServiceID *ServiceID `json:"serviceId,omitempty"` // it follows a service that returns with a new id
+	Identity  string     `json:"identity,omitempty"`  // of that service, by which a standing maintenance knows it again
 	NodeID    *NodeID    `json:"nodeId,omitempty"`
 	NodeUID   NodeUID    `json:"nodeUid,omitempty"`
 	Selector  Map        `json:"selector,omitzero"`
@@ -122,6 +153,7 @@ type SetMaintenanceInput struct {
 	NodeID    string         `json:"nodeId,omitempty"`
 	Reason    string         `json:"reason,omitempty"`
 	Duration  *time.Duration `json:"duration,omitempty"` // nil: until it is ended
+	StartsAt  *time.Time     `json:"startsAt,omitempty"` // nil: at once
 	End       bool           `json:"end,omitempty"`
 
 	ServiceIDs []ServiceID `json:"serviceIds,omitzero"` // or their names
@@ -155,6 +187,8 @@ func (in *SetMaintenanceInput) Validate() error {
 		return InvalidField("serviceId", "name either a service or a node, or give either several services or a selector")
 	case in.End && hasSettings:
 		return InvalidField("end", "the end of a maintenance has no reason or duration; omit them")
+	case in.End && in.StartsAt != nil:
+		return InvalidField("startsAt", "a planned maintenance ends by its id: see muster maintenance list")
 	case in.KeepEnd && setsEnd:
 		return InvalidField("keepEnd", "it excludes duration and end; use only one")
 	case in.IfVersion != "" && in.ServiceID == "":
@@ -175,7 +209,8 @@ type SetMaintenancePayload struct {
 	Services     []*Service     // whose maintenance was set or ended
 	Skipped      []*Service     // the replicas on the node
 	Maintenances []*Maintenance // that were created or changed
-	Remaining    []*Maintenance // that keep services of the target out after an end
+	Remaining    []*Maintenance // that keep services of the target out after an end, or will
+	Warnings     []Warning
 	Revision     int64
 }
 

@@ -3197,6 +3197,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_Maintenance_reason
 		case "since":
 			return &fieldInfo_Maintenance_since
+		case "isPlanned":
+			return &fieldInfo_Maintenance_isPlanned
 		case "until":
 			return &fieldInfo_Maintenance_until
 		case "ofNode":
@@ -4214,6 +4216,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_RegisterServicePayload_created
 		case "differences":
 			return &fieldInfo_RegisterServicePayload_differences
+		case "warnings":
+			return &fieldInfo_RegisterServicePayload_warnings
 		case "revision":
 			return &fieldInfo_RegisterServicePayload_revision
 		}
@@ -5437,6 +5441,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_SetMaintenancePayload_maintenances
 		case "remaining":
 			return &fieldInfo_SetMaintenancePayload_remaining
+		case "warnings":
+			return &fieldInfo_SetMaintenancePayload_warnings
 		case "revision":
 			return &fieldInfo_SetMaintenancePayload_revision
 		case "skipped":

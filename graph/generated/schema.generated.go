@@ -11416,6 +11416,26 @@ func (ec *executionContext) _Maintenance_since(ctx context.Context, field graphq
 	)
 }
 
+var fieldInfo_Maintenance_isPlanned = graphql.FieldInfo[*executionContext]{Object: "Maintenance", Child: childFields_Boolean}
+
+func (ec *executionContext) _Maintenance_isPlanned(ctx context.Context, field graphql.CollectedField, obj *model.Maintenance) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Maintenance_isPlanned,
+		func(ctx context.Context) (any, error) {
+			return obj.IsPlanned, nil
+		},
+		nil,
+
+		ec.marshalNBoolean2bool,
+		true,
+		true,
+	)
+}
+
 var fieldInfo_Maintenance_until = graphql.FieldInfo[*executionContext]{Object: "Maintenance", Child: childFields_Time}
 
 func (ec *executionContext) _Maintenance_until(ctx context.Context, field graphql.CollectedField, obj *model.Maintenance) (ret graphql.Marshaler) {
@@ -22863,6 +22883,26 @@ func (ec *executionContext) _RegisterServicePayload_differences(ctx context.Cont
 	)
 }
 
+var fieldInfo_RegisterServicePayload_warnings = graphql.FieldInfo[*executionContext]{Object: "RegisterServicePayload", ChildObject: "Warning"}
+
+func (ec *executionContext) _RegisterServicePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RegisterServicePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_RegisterServicePayload_warnings,
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+
+		ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
+		true,
+		true,
+	)
+}
+
 var fieldInfo_RegisterServicePayload_revision = graphql.FieldInfo[*executionContext]{Object: "RegisterServicePayload", Child: childFields_Int64}
 
 func (ec *executionContext) _RegisterServicePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RegisterServicePayload) (ret graphql.Marshaler) {
@@ -28016,6 +28056,26 @@ func (ec *executionContext) _SetMaintenancePayload_remaining(ctx context.Context
 		nil,
 
 		ec.marshalOMaintenance2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMaintenanceᚄ,
+		true,
+		false,
+	)
+}
+
+var fieldInfo_SetMaintenancePayload_warnings = graphql.FieldInfo[*executionContext]{Object: "SetMaintenancePayload", ChildObject: "Warning"}
+
+func (ec *executionContext) _SetMaintenancePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *model.SetMaintenancePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_SetMaintenancePayload_warnings,
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+
+		ec.marshalOWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ,
 		true,
 		false,
 	)
@@ -35023,7 +35083,7 @@ func (ec *executionContext) unmarshalInputSetMaintenanceInput(ctx context.Contex
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"serviceId", "nodeId", "reason", "duration", "end", "serviceIds", "selector", "acknowledge", "keepEnd", "ifVersion"}
+	fieldsInOrder := [...]string{"serviceId", "nodeId", "reason", "startsAt", "duration", "end", "serviceIds", "selector", "acknowledge", "keepEnd", "ifVersion"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -35051,6 +35111,13 @@ func (ec *executionContext) unmarshalInputSetMaintenanceInput(ctx context.Contex
 				return it, err
 			}
 			it.Reason = data
+		case "startsAt":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("startsAt"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StartsAt = data
 		case "duration":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("duration"))
 			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
@@ -38597,6 +38664,11 @@ func (ec *executionContext) _Maintenance(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "isPlanned":
+			out.Values[i] = ec._Maintenance_isPlanned(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "until":
 			out.Values[i] = ec._Maintenance_until(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
@@ -41389,6 +41461,11 @@ func (ec *executionContext) _RegisterServicePayload(ctx context.Context, sel ast
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "warnings":
+			out.Values[i] = ec._RegisterServicePayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "revision":
 			out.Values[i] = ec._RegisterServicePayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -43473,6 +43550,11 @@ func (ec *executionContext) _SetMaintenancePayload(ctx context.Context, sel ast.
 			}
 		case "remaining":
 			out.Values[i] = ec._SetMaintenancePayload_remaining(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._SetMaintenancePayload_warnings(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -47733,6 +47815,22 @@ func (ec *executionContext) unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmuster�
 		}
 	}
 	return res, nil
+}
+
+func (ec *executionContext) marshalOWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx context.Context, sel ast.SelectionSet, v []model.Warning) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNWarning2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarning(ctx, sel, v[i])
+	})
+	res := graphql.NullIfAnyNull(ret)
+	if res == graphql.Null {
+		ec.FilterDeferredUnder(ctx)
+	}
+	return res
 }
 
 func (ec *executionContext) marshalOWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Warning) graphql.Marshaler {

@@ -7,7 +7,8 @@ type Format int64
 
 // The formats that all servers must have before the leader stores or sends something new.
 const (
-	FormatAttach Format = 43 // also the records in assignments
+	FormatAttach              Format = 43 // also the records in assignments
+	FormatStandingMaintenance Format = 43
 )
 
 // RequireFormat returns CONFLICT if a server is known to lack the format that is needed to store subject. Such a server

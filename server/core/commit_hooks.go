@@ -5,19 +5,21 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // commitHooks implements the hooks of the committer.
 type commitHooks struct{ r *ControlPlane }
 
-// Settle places waiting instances on freed capacity, and updates the entries of registered services, in the same
-// commit.
+// Settle places waiting instances on freed capacity, applies the maintenances of their nodes, and updates the entries of
+// registered services, in the same commit.
 func (h commitHooks) Settle(b *state.Batch) {
 	if b.CapacityFreed {
 		b.CapacityFreed = false
 		h.r.Fleet.PlacePending(b)
 	}
+	b.AdmitMovedServices(base.SystemActor)
 	if len(b.Registered) > 0 {
 		h.r.Discovery.WriteDueEntries(b, b.Registered)
 		b.Registered = nil

@@ -34,3 +34,16 @@ func TestRequireFormat_RefusesOnlyWhatAFollowerCannotStore(t *testing.T) {
 	fixture.NoError(t, server.RequireFormat(42, "a known setting"))
 	fixture.WantText(t, server.RequireFormat(43, "a new setting"), "s2 could not store a new setting")
 }
+
+// A follower of 0.13.0 that took over would neither begin a planned maintenance, nor delete an empty one.
+func TestMaintenance_IsNeitherPlannedNorStandingBesideAnOlderServer(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{Opened: func(leader *core.ControlPlane) {
+		leader.Servers = clusterWithFollower{format: 42}
+	}})
+	input := model.SetMaintenanceInput{Selector: model.Map{"rack": "7"}}
+
+	fixture.Equal(t, "stored maintenances", 0, len(fixture.Maintain(t, server, input).Maintenances))
+	input.StartsAt = new(time.Now().Add(time.Hour))
+	fixture.WantText(t, fixture.ErrOf(server.SetMaintenance(fixture.Ctx, input)), "s2 could not store a planned")
+}

@@ -25,7 +25,7 @@ func (r *ControlPlane) collectGarbage(ctx context.Context) error {
 			r.expireObjects(ctx)
 			r.Fleet.RestartDueInstances(ctx)
 			r.Fleet.EndOverduePauses(ctx)
-			r.Services.EndDueMaintenances(ctx)
+			r.Services.AdvanceMaintenances(ctx)
 			r.Services.RemoveExpiredLeases(ctx)
 			r.Services.MarkOverdueChecks(ctx)
 			r.Fleet.PlaceOnFreedMemory(ctx)

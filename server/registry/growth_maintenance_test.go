@@ -69,3 +69,65 @@ func TestGrowth_AMaintenanceCostsTheSameForEachService(t *testing.T) {
 		}
 	}
 }
+
+// registerAmongMaintenances returns a function that registers another service beside some services and maintenances.
+// Half of those are of single services, and half of selectors. None covers the new service.
+func registerAmongMaintenances(t testing.TB, server *fixture.Server, services, maintenances int) (registerNext func()) {
+	count := 0
+	register := func() *model.Service {
+		count++
+		labels := model.Map{"env": "prod", "team": "shop", "rack": fmt.Sprint(count)}
+		input := model.RegisterServiceInput{Name: fmt.Sprint("api", count), Address: "192.0.2.1", Port: 80, Labels: labels}
+		service, _, err := server.RegisterService(fixture.Ctx, input)
+		fixture.NoError(t, err)
+		return service
+	}
+	for k := range services {
+		input := model.SetMaintenanceInput{ServiceID: register().ID}
+		if k%2 == 0 {
+			input = model.SetMaintenanceInput{Selector: model.Map{"env": "prod", "rack": fmt.Sprint(count)}}
+		}
+		if input.Acknowledge = []string{model.WarnFeedNameEmptied}; k < maintenances {
+			fixture.NoError(t, fixture.ErrOf(server.SetMaintenance(fixture.Ctx, input)))
+		}
+	}
+	return func() { register() }
+}
+
+func TestGrowth_ARegistrationReadsNoForeignMaintenance(t *testing.T) {
+	tier.Require(t, tier.Gate)
+	t.Parallel()
+	const services = 200
+	rowsBeside := func(maintenances int) (read int64) {
+		synctest.Test(t, func(t *testing.T) {
+			var rows atomic.Int64
+			server := openWithChecks(t, t.TempDir(), &rows)
+			defer server.Stop()
+			registerNext := registerAmongMaintenances(t, server, services, maintenances)
+			synctest.Sleep(2500 * time.Millisecond)
+			before := rows.Load()
+			for range 20 {
+				registerNext()
+			}
+			read = rows.Load() - before
+		})
+		return read
+	}
+
+	if none, many := rowsBeside(0), rowsBeside(services); many*10 > none*11 {
+		t.Errorf("20 registrations read %d rows beside %d maintenances, and %d beside none", many, services, none)
+	}
+}
+
+func BenchmarkRegistrationBesideMaintenances(b *testing.B) {
+	for _, maintenances := range []int{0, 1000} {
+		b.Run(fmt.Sprint(maintenances), func(b *testing.B) {
+			server := openWithChecks(b, b.TempDir(), new(atomic.Int64))
+			defer server.Stop()
+			registerNext := registerAmongMaintenances(b, server, model.MaxExternalServices-1000, maintenances)
+			for b.Loop() { // run it with -benchtime 1000x, to stay within the limit
+				registerNext()
+			}
+		})
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
@@ -36,11 +37,13 @@ func (r *Registry) FillState(ctx context.Context, volume string, question []byte
 	return state, err
 }
 
-// DeploymentWarnings returns the warnings of the instance that was launched for a service.
-func (s Seen) DeploymentWarnings(service *model.Service) []model.Warning {
-	instance := s.r.ViewOf(s.scope).Instance(service.InstanceID)
-	if instance == nil || !service.OwnsInstance {
-		return nil
+// NewServiceWarnings returns the warnings of the maintenances that have taken in a service, which may be nil, and of the
+// instance that was launched for it.
+func (s Seen) NewServiceWarnings(service *model.Service) []model.Warning {
+	v := s.r.ViewOf(s.scope)
+	warnings := explain.MaintenanceWarnings(v, service)
+	if service == nil || !service.OwnsInstance || v.Instance(service.InstanceID) == nil {
+		return warnings
 	}
-	return s.InstanceWarnings(instance)
+	return append(warnings, s.InstanceWarnings(v.Instance(service.InstanceID))...)
 }

@@ -185,6 +185,10 @@ func TestAttach_BehavesLikePodman(t *testing.T) {
 	dir := t.TempDir()
 	podman := fmt.Sprintf("podman --root %s/store --runroot /run/podman --storage-driver vfs --runtime runc "+
 		"--cgroup-manager cgroupfs --events-backend none", dir)
+	parent := fmt.Sprint("muster-podman-", os.Getpid())
+	t.Cleanup(func() {
+		check(t, exec.Command("find", "/sys/fs/cgroup", "-depth", "-type", "d", "-path", "*/"+parent+"*", "-delete").Run())
+	})
 	// Its files in /run and /var/lib end with the mount namespace.
 	inPrivate := func(script string, args ...string) *exec.Cmd {
 		script = "for dir in /run /var/lib /dev/shm; do mount -t tmpfs none $dir; done; cd " + dir + "; " + script
@@ -220,8 +224,8 @@ func TestAttach_BehavesLikePodman(t *testing.T) {
 		{command: []string{"sh", "-c", "sh -c 'kill -KILL $$' 2>&-; exit"}}, // process 1 of podman ignores its own signals
 		{command: []string{"sh", "-c", "exec 2>&-; sh -c 'kill $$'; exit"}},
 	} {
-		run := "exec " + podman + ` run --rm -i --network none --cgroups disabled --log-driver none ` +
-			`--ulimit nofile=1024 --ulimit nproc=4096 box "$@"`
+		run := "exec " + podman + ` run --rm -i --network none --cgroup-parent /` + parent +
+			` --log-driver none --ulimit nofile=1024 --ulimit nproc=4096 box "$@"`
 		want := describe(inPrivate(run, test.command...), test.stdin)
 		got := describe(c.attached(append([]string{"-i", "--image", "box", "--"}, test.command...)...), test.stdin)
 		if got != want {

@@ -56,7 +56,8 @@ func TestMain(m *testing.M) {
 			"TestPersistent_Debian": prepareDebian,
 			"TestBootedSystem":      prepareDebian,
 
-			"TestSSHKeys_KeepTheirOptions": prepareDebian,
+			"TestSSHKeys_KeepTheirOptions":    prepareDebian,
+			"TestUserData_IsJudgedByTheImage": prepareDebian,
 		},
 	}))
 }

@@ -38,6 +38,8 @@ type cluster struct {
 	heartbeats *heartbeats
 	harms      harms
 
+	maintenanceEndedFor sync.Map // has the services that a request for the end of a maintenance has named
+
 	wall       atomic.Int64 // how far the wall clock was set off
 	portClosed atomic.Bool  // the server's own port does not answer
 	serverRun  atomic.Pointer[serverRun]

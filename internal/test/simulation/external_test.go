@@ -33,6 +33,9 @@ func (o *operator) registerExternal(ctx context.Context) {
 		IfMissing:   true,
 		Labels:      model.Map{"team": "red"},
 	}
+	if o.random.chance(0.5) { // it may have been removed, and returns without its label
+		in.Name, in.Labels = "shared", nil
+	}
 	out, ok := retry(ctx, o, "register", nil, func(ctx context.Context, l *serverRun) (*model.Service, int64, error) {
 		return l.RegisterService(ctx, in)
 	})

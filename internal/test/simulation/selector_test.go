@@ -41,8 +41,13 @@ func (o *operator) aSelection() (chosen selection) {
 }
 
 func (o *operator) maintainSeveral(ctx context.Context) {
-	in := pick(o.random, []model.SetMaintenanceInput{{}, {Duration: new(20 * time.Second)}, {End: true}})
+	in := pick(o.random, []model.SetMaintenanceInput{
+		{}, {Duration: new(20 * time.Second)}, {End: true}, {StartsAt: new(time.Now().Add(10 * time.Second))},
+	})
 	chosen := o.aSelection()
+	if o.random.chance(0.3) {
+		chosen, in.NodeID = selection{}, pick(o.random, o.c.nodes).name
+	}
 	chosen.keepsServices = true
 	in.ServiceIDs, in.Selector, in.Acknowledge = chosen.ids, chosen.selector, chosen.acknowledge
 	o.changeSeveral(ctx, "maintain several", chosen, func(ctx context.Context, l *serverRun) ([]*model.Service, int64, error) {

@@ -15,6 +15,7 @@ func (o *operator) endMaintenance(ctx context.Context) {
 	var only []model.ServiceID
 	if o.random.chance(0.3) {
 		only = []model.ServiceID{o.aService()}
+		o.c.maintenanceEndedFor.Store(only[0], true)
 	}
 	end := func(ctx context.Context, l *serverRun) ([]*model.Service, int64, error) {
 		in := model.EndMaintenanceInput{ID: "mnt-1", ServiceIDs: only}
@@ -30,14 +31,9 @@ func (o *operator) endMaintenance(ctx context.Context) {
 	o.changeSeveral(ctx, "end maintenance", selection{}, end)
 }
 
-// verifyMaintenances checks that each maintenance covers a service, and that each service shows the one of its
-// maintenances that ends last.
+// verifyMaintenances checks the coverage, and that each service shows the one of its maintenances that ends last.
 func (c *cluster) verifyMaintenances(v registry.View) {
-	for m := range state.MaintenancesAfter(v, "") {
-		if len(slices.Collect(state.CoveredServices(v, m.ID, ""))) == 0 {
-			c.fault("the maintenance %s covers no service", m.ID)
-		}
-	}
+	c.verifyCoverage()
 	for s := range state.Where(v.Services(), state.IsInMaintenance) {
 		shown, all := s.Maintenance, state.MaintenancesOf(v, s)
 		if len(all) == 0 || len(all) != len(shown.Coverage.By) {

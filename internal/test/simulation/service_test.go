@@ -16,13 +16,13 @@ import (
 
 // changeSomeService sends a random request about a service.
 func (o *operator) changeSomeService(ctx context.Context) {
-	switch o.random.below(25) {
+	switch o.random.below(27) {
+	case 22, 25, 26:
+		o.maintainSeveral(ctx)
 	case 24:
 		o.endMaintenance(ctx)
 	case 18, 19, 20, 21:
 		o.labelService(ctx)
-	case 22:
-		o.maintainSeveral(ctx)
 	case 23:
 		o.removeSeveral(ctx)
 	case 12, 13, 14:
@@ -121,7 +121,7 @@ func (o *operator) aService() model.ServiceID {
 
 func (o *operator) service(ctx context.Context, what string, do func(context.Context, *serverRun, model.ServiceID) (*model.Service, int64, error)) {
 	id := o.aService()
-	out, ok := retry(ctx, o, what, []model.Code{model.NotFound, model.Conflict, model.NoCapacity},
+	out, ok := retry(ctx, o, what, []model.Code{model.NotFound, model.Conflict, model.NoCapacity, model.AlreadyExists},
 		func(ctx context.Context, l *serverRun) (*model.Service, int64, error) { return do(ctx, l, id) })
 	if ok {
 		o.c.note("%s: %s %s: %s, generation %d", o.name, what, id, out.object.Status, out.object.Generation)

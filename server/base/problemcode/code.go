@@ -10,7 +10,8 @@ const (
 	QueueBlocked = "QUEUE_BLOCKED"
 	// ServiceUnhealthy: a service outside of an app is unhealthy, or a service is STUCK.
 	ServiceUnhealthy = "SERVICE_UNHEALTHY"
-	// ServiceInMaintenance: a service was taken out of the discovery feed on request. It is a notice.
+	// ServiceInMaintenance: a service was taken out of the discovery feed on request. It is a notice, unless
+	// it hides an outage.
 	ServiceInMaintenance = "SERVICE_IN_MAINTENANCE"
 	// ServerCutOff: most addresses of external services have just stopped answering the server.
 	ServerCutOff = "SERVER_CUT_OFF"

@@ -152,6 +152,7 @@ func (b *Batch) instanceChanged(c change[model.Instance]) {
 	}
 	b.indexResident(cmp.Or(c.after, c.before).ID)
 	noteRelabeling(b, string(cmp.Or(c.after, c.before).ID), c, instanceLabels)
+	b.updateMaintenancesIn(c)
 	b.follow(c)
 }
 

@@ -17,9 +17,13 @@ const byMaintenance = "maintenance"
 
 // The tags of maintenances.
 const (
-	numbered Tag = "number/" // in the order of their numbers
-	ofTarget Tag = "target/" // by their TargetKey
-	endingAt Tag = "until/"  // those that end by themselves, in the order of their ends
+	numbered   Tag = "number/" // in the order of their numbers
+	ofTarget   Tag = "target/" // by their TargetKey
+	endingAt   Tag = "until/"  // those that end by themselves, in the order of their ends
+	startingAt Tag = "start/"  // those that are planned, in the order of their beginnings
+	admitting  Tag = "admits/" // standing ones of nodes and selectors that have begun, by admissionKey
+	awaiting   Tag = "awaits/" // standing ones of single services, by IdentityOf
+	counted    Tag = "counts/" // standing ones of nodes and selectors, by the project of their scope
 )
 
 func maintenanceTags(m *model.Maintenance) []Tag {
@@ -27,19 +31,29 @@ func maintenanceTags(m *model.Maintenance) []Tag {
 	if m.Until != nil {
 		tags = append(tags, endingAt.Is(sortable(m.Until.UnixMicro())))
 	}
-	return tags
+	if m.IsPlanned {
+		tags = append(tags, startingAt.Is(sortable(m.Since.UnixMicro())))
+	}
+	switch {
+	case !m.IsStanding:
+		return tags
+	case m.Target.ServiceID != nil:
+		return append(tags, awaiting.Is(m.Target.Identity))
+	case !m.IsPlanned:
+		tags = append(tags, admitting.Is(admissionKey(m.Target)))
+	}
+	return append(tags, counted.Is(m.Scope.Project))
 }
 
 func sortable(n int64) string { return fmt.Sprintf("%019d", n) }
 
-// maintenanceKeys returns the maintenances that a service keeps in existence. A removed lease keeps those of operators,
-// because they will cover the lease again if it returns.
+// maintenanceKeys returns the maintenances of a service. A removed one keeps those that will cover it if it returns.
 func maintenanceKeys(s *model.Service) (ids []string) {
 	if s.Maintenance == nil {
 		return nil
 	}
 	for _, ref := range s.Maintenance.Coverage.By {
-		mayReturn := s.RemoveAfter > 0 && !ref.ByRegistrar
+		mayReturn := ref.IsStanding || s.RemoveAfter > 0 && !ref.ByRegistrar
 		if !s.Gone() || mayReturn {
 			ids = append(ids, string(ref.ID))
 		}
@@ -47,25 +61,15 @@ func maintenanceKeys(s *model.Service) (ids []string) {
 	return ids
 }
 
-// deleteUnusedMaintenances deletes the maintenances whose last service has just left them.
-func (b *Batch) deleteUnusedMaintenances(c change[model.Service]) {
-	if c.before == nil {
-		return
-	}
-	for _, id := range maintenanceKeys(c.before) {
-		if tableService.get(b.View, byMaintenance, id) != nil {
-			continue
-		}
-		if row := maintenances.Row(b.View, id); row != nil {
-			b.View.tables.extension.objects(row.Kind).remove(row, "it covers no service any more").apply(b, c.actor)
-		}
-	}
-}
-
 // PutMaintenance writes a maintenance. The same mutation has to write the services that it covers.
 func PutMaintenance(w *Writes, m *model.Maintenance, reason string) error {
 	w.add(stepFunc(func(b *Batch) { b.sequence(model.MaintenanceSequence, SequenceNumber(string(m.ID))) }))
 	return maintenances.Put(w, string(m.ID), m, nil, reason)
+}
+
+// DeleteMaintenance deletes a maintenance. The same mutation has to write the services that it has covered.
+func DeleteMaintenance(v View, w *Writes, id model.MaintenanceID, reason string) {
+	maintenances.Delete(v.Unrestricted(), w, string(id), reason)
 }
 
 // Maintenance returns a maintenance, or nil. It ignores the scope.
@@ -81,8 +85,22 @@ func MaintenancesAfter(v View, id model.MaintenanceID) iter.Seq[*model.Maintenan
 
 // MaintenancesOfTarget walks the maintenances with a TargetKey. It ignores the scope.
 func MaintenancesOfTarget(v View, key string) iter.Seq[*model.Maintenance] {
-	tag := ofTarget.Is(key + "\x00")
-	return taggedMaintenances(v, tag, tag)
+	return maintenancesWith(v, ofTarget.Is(key))
+}
+
+// CountedMaintenances walks the standing maintenances of nodes and selectors that the keys of a project have set, or all
+// other keys if the project is empty.
+func CountedMaintenances(v View, project string) iter.Seq[*model.Maintenance] {
+	return maintenancesWith(v, counted.Is(project))
+}
+
+// PlannedMaintenances walks the maintenances that have not begun, in the order of their beginnings. It ignores the scope.
+func PlannedMaintenances(v View) iter.Seq[*model.Maintenance] {
+	return taggedMaintenances(v, startingAt, startingAt)
+}
+
+func maintenancesWith(v View, tag Tag) iter.Seq[*model.Maintenance] {
+	return taggedMaintenances(v, tag+"\x00", tag+"\x00")
 }
 
 // TimedMaintenances walks the maintenances that end by themselves, in the order of their ends. It ignores the scope.
@@ -103,7 +121,7 @@ func taggedMaintenances(v View, prefix, first Tag) iter.Seq[*model.Maintenance] 
 }
 
 // CoveredServices walks the services of the scope that a maintenance covers, in order of their number, with the removed
-// leases that can return. It begins after an id, or with the first service if that is empty.
+// ones that can return. It begins after an id, or with the first service if that is empty.
 func CoveredServices(v View, id model.MaintenanceID, after model.ServiceID) iter.Seq[*model.Service] {
 	index := tableService.index(v, byMaintenance)
 	prefix := index.encode(string(id))

@@ -70,6 +70,7 @@ func NodesMovingData(v View) iter.Seq[*model.Node] { return tableNode.all(v, byM
 func (b *Batch) nodeChanged(c change[model.Node]) {
 	b.movePeer(c.before, c.after)
 	b.moveSubnet(c.before, c.after)
+	b.expireMaintenancesOf(c)
 	noteRelabeling(b, string(cmp.Or(c.after, c.before).UID), c, nodeLabels)
 	n := c.after
 	if n == nil {

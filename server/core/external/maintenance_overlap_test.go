@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fixture"
@@ -123,30 +122,27 @@ func TestMaintenance_AServiceShowsTheOneThatEndsLast(t *testing.T) {
 	})
 }
 
-// A selector covers what it matched, whatever the labels become. A repetition adds what matches by now.
+// A selector covers what it has matched, whatever the labels become. A repetition changes the terms for all of that.
 func TestMaintenance_CoversWhatItsSelectorMatched(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
-		rack := model.Map{"rack": "7"}
-		dbA, dbB := register(t, server, labelledDB(hostA, rack)), register(t, server, labelledDB(hostB, nil))
-		register(t, server, labelledDB(hostC, nil))
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack})
+		dbA := register(t, server, labelledDB(hostA, rack7))
+		register(t, server, labelledDB(hostB, nil))
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack7})
 
 		update(t, server, model.UpdateServiceInput{ID: dbA.ID, Labels: model.Map{}})
-		update(t, server, model.UpdateServiceInput{ID: dbB.ID, Labels: rack})
-		wantDBEntriesAt(t, server, hostB, hostC)
+		wantDBEntriesAt(t, server, hostB)
 
-		repeated := setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, Reason: "power"})
+		repeated := setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack7, Reason: "power"})
 		wantMaintenances(t, server, "mnt-1")
-		wantDBEntriesAt(t, server, hostC)
 		fixture.Equal(t, "the reason for the relabelled service", "power", server.Service(dbA.ID).Maintenance.Reason)
 
-		unchanged := setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, Reason: "power"})
+		unchanged := setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack7, Reason: "power"})
 		fixture.Equal(t, "the revision of a service", repeated.Services[0].Revision, unchanged.Services[0].Revision)
 
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, End: true})
-		wantDBEntriesAt(t, server, hostA, hostB, hostC)
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack7, End: true})
+		wantDBEntriesAt(t, server, hostA, hostB)
 	})
 }
 
@@ -203,8 +199,8 @@ func TestEndMaintenance_EndsItForSomeServicesOrForAll(t *testing.T) {
 	})
 }
 
-// A maintenance waits for a removed lease as long as that can return. It doesn't wait for another service.
-func TestMaintenance_GoesWithItsLastService(t *testing.T) {
+// A script can drain, remove and register a service with one key. A lease is expected to return, whoever removes it.
+func TestMaintenance_EndsWhenItsKeyRemovesTheService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
@@ -218,8 +214,8 @@ func TestMaintenance_GoesWithItsLastService(t *testing.T) {
 		fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, lease.ID)))
 		wantMaintenances(t, server, "mnt-2")
 
-		time.Sleep(base.DefaultTerminatedTTL + time.Minute)
-		wantMaintenances(t, server)
+		register(t, server, labelledDB(hostA, nil))
+		wantDBEntriesAt(t, server, hostA)
 	})
 }
 

@@ -141,44 +141,13 @@ func isInFirstInterval(service *model.Service, name string, now time.Time) bool 
 	})
 }
 
-// continueLease gives a new lease what an operator has set for the previous one at the same address: its labels, unless
-// the registration has some, and its maintenances. After the new lease is written, call handOverMaintenances.
+// continueLease gives a new lease the labels that an operator has set for the previous one, unless the registration
+// has some.
 func continueLease(v View, lease *model.Service, input *model.RegisterServiceInput) {
-	previous := state.PreviousLease(v, lease)
-	if lease.RemoveAfter == 0 || previous == nil {
+	if lease.RemoveAfter == 0 || input.Labels != nil {
 		return
 	}
-	if input.Labels == nil {
+	if previous := state.Predecessor(v, lease); previous != nil && previous.RemoveAfter > 0 {
 		lease.Labels = previous.Labels
 	}
-	continued := operatorMaintenances(v, previous)
-	for k, maintenance := range continued {
-		continued[k] = retargeted(maintenance, lease)
-	}
-	lease.Maintenance = coverage(lease, continued, lease.CreatedAt)
-}
-
-// handOverMaintenances takes the previous lease out of the maintenances that now cover its successor.
-func handOverMaintenances(v View, w *Writes, lease *model.Service) error {
-	previous := state.PreviousLease(v, lease)
-	for _, maintenance := range operatorMaintenances(v, previous) {
-		if maintenance.Target.ServiceID == nil {
-			continue
-		}
-		if err := state.PutMaintenance(w, retargeted(maintenance, lease), "its lease has returned"); err != nil {
-			return err
-		}
-	}
-	writeCoverage(w, previous, nil, lease.CreatedAt, "its maintenance continues for "+string(lease.ID))
-	return nil
-}
-
-// retargeted returns a maintenance of a previous lease as it applies to the new one.
-func retargeted(maintenance *model.Maintenance, lease *model.Service) *model.Maintenance {
-	if maintenance.Target.ServiceID == nil {
-		return maintenance
-	}
-	next := *maintenance
-	next.Target.ServiceID = new(lease.ID)
-	return &next
 }

@@ -32,7 +32,8 @@ func ConvertMaintenances(v View, w *Writes) error {
 			k = len(converted[key])
 			converted[key] = append(converted[key], old)
 		}
-		writeCoverage(w, service, []*model.Maintenance{converted[key][k]}, old.Since, reason)
+		admission := state.Admission{Into: converted[key][k : k+1], At: old.Since}
+		writeCoverage(w, service, state.CoverageAfter(v, service, admission), reason)
 	}
 	return nil
 }

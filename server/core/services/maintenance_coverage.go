@@ -1,20 +1,22 @@
 package services
 
 import (
-	"cmp"
+	"context"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// writeCoverage writes a service that exactly these maintenances cover, and returns it. It writes nothing if they cover
-// it already. The state deletes a maintenance that loses its last service.
-func writeCoverage(
-	w *Writes, service *model.Service, maintenances []*model.Maintenance, now time.Time, reason string,
-) *model.Service {
-	covered := coverage(service, maintenances, now)
+// admit writes a service as it is after an admission, and returns it.
+func admit(v View, w *Writes, service *model.Service, admission state.Admission) *model.Service {
+	reason := strings.TrimSuffix("in maintenance: "+admission.Into[0].Reason, ": ")
+	return writeCoverage(w, service, state.CoverageAfter(v, service, admission), reason)
+}
+
+// writeCoverage writes a service with a new Service.Maintenance, and returns it. It writes nothing if that is the same.
+func writeCoverage(w *Writes, service *model.Service, covered *model.Maintenance, reason string) *model.Service {
 	if covered == service.Maintenance {
 		return service
 	}
@@ -24,52 +26,22 @@ func writeCoverage(
 	return next
 }
 
-// coverage returns the Service.Maintenance of a service that exactly these maintenances cover. It returns the service's
-// own pointer if nothing changes. now counts only for a service that is not in maintenance yet.
-func coverage(service *model.Service, maintenances []*model.Maintenance, now time.Time) *model.Maintenance {
-	if len(maintenances) == 0 {
-		return nil
-	}
-	since := now
-	if service.Maintenance != nil {
-		since = service.Maintenance.CoveredSince()
-	}
-	slices.SortFunc(maintenances, compareNumbers)
-	last := *slices.MaxFunc(maintenances, compareEnds)
-	last.Coverage = model.Coverage{By: refsTo(maintenances), Since: since}
-	present := service.Maintenance
-	if present != nil && slices.Equal(present.Coverage.By, last.Coverage.By) && hasSameTerms(present, &last) {
-		return present
-	}
-	return &last
-}
-
-func refsTo(maintenances []*model.Maintenance) []model.MaintenanceRef {
-	refs := make([]model.MaintenanceRef, len(maintenances))
-	for k, m := range maintenances {
-		refs[k] = model.MaintenanceRef{ID: m.ID, Edition: m.Edition, ByRegistrar: m.ByRegistrar}
-	}
-	return refs
-}
-
-func compareNumbers(a, b *model.Maintenance) int {
-	return cmp.Compare(state.SequenceNumber(string(a.ID)), state.SequenceNumber(string(b.ID)))
-}
-
-// compareEnds orders maintenances by their ends. One that doesn't end by itself is last.
-func compareEnds(a, b *model.Maintenance) int {
+// matchingServices returns the services that a maintenance matches now, in order of their number.
+func matchingServices(v View, m *model.Maintenance) (all []*model.Service) {
+	v = v.Unrestricted()
 	switch {
-	case a.Until == nil && b.Until == nil:
-		return 0
-	case a.Until == nil:
-		return 1
-	case b.Until == nil:
-		return -1
+	case m.Target.ServiceID != nil:
+		all = append(all, v.Service(*m.Target.ServiceID))
+	case m.Target.Selector != nil:
+		all = slices.Collect(state.ServicesWithLabels(v, m.Target.Selector, ""))
+	default:
+		all = servicesOn(v, m.Target.NodeUID)
 	}
-	return a.Until.Compare(*b.Until)
+	return slices.DeleteFunc(all, func(s *model.Service) bool { return !state.MatchesMaintenance(v, s, m) })
 }
 
-// operatorMaintenances returns the maintenances of a service that no REGISTRAR has set.
-func operatorMaintenances(v View, service *model.Service) []*model.Maintenance {
-	return slices.DeleteFunc(state.MaintenancesOf(v, service), func(m *model.Maintenance) bool { return m.ByRegistrar })
+// shownServices drops from a result the removed services, and those that have left the caller's scope while covered.
+func shownServices(ctx context.Context, v View, services []*model.Service) []*model.Service {
+	v.Scope = registrationScope(ctx)
+	return slices.DeleteFunc(services, func(s *model.Service) bool { return s.Gone() || !v.SeesService(s) })
 }

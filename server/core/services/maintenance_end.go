@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -21,16 +20,16 @@ func (r *Area) EndMaintenance(ctx context.Context, in model.EndMaintenanceInput)
 	}
 	var result *model.EndMaintenancePayload
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
-		v.Scope = state.ScopeOf(ctx)
-		services, err := servicesToEnd(ctx, v, in)
+		v.Scope = registrationScope(ctx)
+		maintenance := state.Maintenance(v, in.ID)
+		services, err := servicesToEnd(ctx, v, maintenance, in)
 		if err != nil {
 			return err
 		}
 		ending := newEnding(endedOnRequest)
-		for _, service := range services {
-			ending.apply(v, w, service, func(m *model.Maintenance) bool { return m.ID == in.ID })
-		}
-		result = &model.EndMaintenancePayload{Services: ending.services, Remaining: ending.sortedRemaining()}
+		ending.end(v, w, maintenance, services, in.ServiceIDs == nil && controls(ctx, maintenance))
+		result = &model.EndMaintenancePayload{}
+		result.Services, result.Remaining = ending.result(ctx, v)
 		return nil
 	})
 	if err != nil {
@@ -40,10 +39,11 @@ func (r *Area) EndMaintenance(ctx context.Context, in model.EndMaintenanceInput)
 	return result, nil
 }
 
-// servicesToEnd returns the services for which an input ends its maintenance.
-func servicesToEnd(ctx context.Context, v View, in model.EndMaintenanceInput) ([]*model.Service, error) {
+// servicesToEnd returns the services for which an input ends its maintenance, which may be nil.
+func servicesToEnd(
+	ctx context.Context, v View, maintenance *model.Maintenance, in model.EndMaintenanceInput,
+) ([]*model.Service, error) {
 	notFound := model.Errorf(model.NotFound, "there is no maintenance %q: see muster maintenance list", in.ID)
-	maintenance := state.Maintenance(v, in.ID)
 	if maintenance == nil {
 		return nil, notFound
 	}
@@ -51,11 +51,13 @@ func servicesToEnd(ctx context.Context, v View, in model.EndMaintenanceInput) ([
 	switch principal := model.PrincipalOf(ctx); {
 	case principal.Role == model.Registrar && maintenance.Target.Registrar != principal.Key:
 		return nil, refuseRegistrar(principal, "end only a maintenance that it has set")
-	case len(own) == 0 && coversVisibleService(v, maintenance):
+	case len(own) > 0, controls(ctx, maintenance):
+	case coversVisibleService(v, maintenance):
 		return nil, requireRoleForExternal(ctx)
-	case len(own) == 0:
+	default:
 		return nil, notFound
-	case in.ServiceIDs == nil:
+	}
+	if in.ServiceIDs == nil {
 		return own, nil
 	}
 	covered := map[model.ServiceID]*model.Service{}
@@ -63,7 +65,7 @@ func servicesToEnd(ctx context.Context, v View, in model.EndMaintenanceInput) ([
 		covered[service.ID] = service
 	}
 	return findEach(in.ServiceIDs, func(given model.ServiceID) (*model.Service, error) {
-		if service := covered[given]; service != nil { // it may be a removed lease
+		if service := covered[given]; service != nil { // it may be a removed service
 			return service, nil
 		}
 		service, err := findServiceToChange(ctx, v, given)
@@ -77,16 +79,27 @@ func servicesToEnd(ctx context.Context, v View, in model.EndMaintenanceInput) ([
 
 // endTargets ends the maintenances of the targets of a request, and fills in its result. It fails if it ends nothing
 // while a service of a target stays out, because the sender would believe that this service is back.
-func endTargets(v View, w *Writes, targets []maintenanceTarget, result *model.SetMaintenancePayload) error {
+func endTargets(
+	ctx context.Context, v View, w *Writes, targets []maintenanceTarget, result *model.SetMaintenancePayload,
+) error {
+	v.Scope = registrationScope(ctx)
 	ending := newEnding(endedOnRequest)
 	var staysOut *model.Service
 	for _, target := range targets {
 		for _, service := range target.services {
-			ending.apply(v, w, service, target.changes)
+			ending.release(v, w, service, target.changes)
+		}
+		for _, m := range target.present {
+			ending.delete(v, w, m, target.services, controls(ctx, m))
+		}
+		for m := range state.MaintenancesOfTarget(v, target.wanted.TargetKey()) {
+			if m.IsPlanned && controls(ctx, m) {
+				ending.addRemaining(m)
+			}
 		}
 		for _, service := range target.matched {
 			others := slices.DeleteFunc(state.MaintenancesOf(v, service), target.changes)
-			ending.addRemaining(others)
+			ending.addRemaining(others...)
 			if staysOut == nil && len(others) > 0 {
 				staysOut = service
 			}
@@ -95,7 +108,7 @@ func endTargets(v View, w *Writes, targets []maintenanceTarget, result *model.Se
 	if !ending.hasEndedAny && staysOut != nil {
 		return nothingEndedError(staysOut, state.MaintenancesOf(v, staysOut)[0])
 	}
-	result.Services, result.Remaining = ending.services, ending.sortedRemaining()
+	result.Services, result.Remaining = ending.result(ctx, v)
 	return nil
 }
 
@@ -105,33 +118,10 @@ func nothingEndedError(service *model.Service, other *model.Maintenance) error {
 		service.Name, service.ID, phrase.MaintenanceName(other.ID, other.Target, other.ByRegistrar), other.ID)
 }
 
-// EndDueMaintenances ends each maintenance whose time is over. It has to be called regularly.
-func (r *Area) EndDueMaintenances(ctx context.Context) {
-	r.CommitStep(ctx, "end the maintenance of services", func(v View, w *Writes) error {
-		now := r.Opts.Now()
-		isOver := func(m *model.Maintenance) bool { return m.IsOver(now) }
-		var candidates []*model.Service
-		for maintenance := range state.TimedMaintenances(v) {
-			if !isOver(maintenance) {
-				break
-			}
-			candidates = slices.AppendSeq(candidates, state.CoveredServices(v, maintenance.ID, ""))
-		}
-		ending, isDone := newEnding("the time of its maintenance is over"), map[model.ServiceID]bool{}
-		for _, service := range candidates {
-			if !isDone[service.ID] {
-				isDone[service.ID] = true
-				ending.apply(v, w, service, isOver)
-			}
-		}
-		return nil
-	})
-}
-
 // ending takes services out of maintenances, and collects the result.
 type ending struct {
 	reason      string
-	services    []*model.Service // as they are afterwards, without removed leases
+	services    []*model.Service // as they are afterwards
 	remaining   map[model.MaintenanceID]*model.Maintenance
 	hasEndedAny bool
 }
@@ -140,26 +130,44 @@ func newEnding(reason string) *ending {
 	return &ending{reason: reason, services: []*model.Service{}, remaining: map[model.MaintenanceID]*model.Maintenance{}}
 }
 
-// apply takes a service out of those of its maintenances that end. Call it only once for a service.
-func (e *ending) apply(v View, w *Writes, service *model.Service, ends func(*model.Maintenance) bool) {
+// end ends one maintenance for some services. isWhole says that it also ends for those that would match later.
+func (e *ending) end(v View, w *Writes, m *model.Maintenance, services []*model.Service, isWhole bool) {
+	for _, service := range services {
+		e.release(v, w, service, func(other *model.Maintenance) bool { return other.ID == m.ID })
+	}
+	e.delete(v, w, m, services, isWhole)
+}
+
+// release takes a service out of those of its maintenances that end. Call it only once for a service.
+func (e *ending) release(v View, w *Writes, service *model.Service, ends func(*model.Maintenance) bool) {
 	all := state.MaintenancesOf(v, service)
 	if slices.ContainsFunc(all, ends) {
 		e.hasEndedAny = true
-		all = slices.DeleteFunc(all, ends)
-		service = writeCoverage(w, service, all, time.Time{}, e.reason)
+		service = writeCoverage(w, service, state.CoverageWithout(v, service, ends), e.reason)
 	}
-	if !service.Gone() {
-		e.services = append(e.services, service)
-		e.addRemaining(all)
+	e.services = append(e.services, service)
+	if !service.Gone() && v.SeesService(service) {
+		e.addRemaining(slices.DeleteFunc(all, ends)...)
 	}
 }
 
-func (e *ending) addRemaining(maintenances []*model.Maintenance) {
+// delete deletes a standing maintenance that has ended as a whole, or for the one service that is its target. The state
+// deletes any other maintenance with its last service.
+func (e *ending) delete(v View, w *Writes, m *model.Maintenance, released []*model.Service, isWhole bool) {
+	if m.IsStanding && (isWhole || m.Target.ServiceID != nil && len(released) > 0) {
+		e.hasEndedAny = true
+		state.DeleteMaintenance(v, w, m.ID, e.reason)
+	}
+}
+
+func (e *ending) addRemaining(maintenances ...*model.Maintenance) {
 	for _, maintenance := range maintenances {
 		e.remaining[maintenance.ID] = maintenance
 	}
 }
 
-func (e *ending) sortedRemaining() []*model.Maintenance {
-	return append([]*model.Maintenance{}, slices.SortedFunc(maps.Values(e.remaining), compareNumbers)...)
+func (e *ending) result(ctx context.Context, v View) (services []*model.Service, remaining []*model.Maintenance) {
+	remaining = slices.AppendSeq([]*model.Maintenance{}, maps.Values(e.remaining))
+	slices.SortFunc(remaining, state.CompareMaintenances)
+	return shownServices(ctx, v, e.services), remaining
 }

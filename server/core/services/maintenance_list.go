@@ -12,8 +12,9 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// Maintenances returns a page of the maintenances that cover a service which the caller can see, oldest first. Unless
-// serviceID is nil, it returns only those of the service with that id or name. NOT_FOUND: there is no such service.
+// Maintenances returns a page of the maintenances of the caller's scope, and of those that cover a service which the caller
+// can see, oldest first. Unless serviceID is nil, it returns only those that cover the service with that id or name, or
+// are planned for it. NOT_FOUND: there is no such service.
 func (r *Area) Maintenances(
 	ctx context.Context, serviceID *string, page model.PageInput,
 ) (*model.MaintenanceConnection, error) {
@@ -25,7 +26,7 @@ func (r *Area) Maintenances(
 	if err != nil {
 		return nil, err
 	}
-	listAfter, err := maintenanceLister(r.ViewFor(ctx), serviceID)
+	listAfter, err := maintenanceLister(ctx, r.ViewFor(ctx), serviceID)
 	if err != nil {
 		return nil, err
 	}
@@ -36,11 +37,13 @@ func (r *Area) Maintenances(
 }
 
 // maintenanceLister returns a function that walks the maintenances of a list that come after an id, which may be empty.
-func maintenanceLister(v View, serviceID *string) (func(after string) iter.Seq[*model.Maintenance], error) {
+func maintenanceLister(
+	ctx context.Context, v View, serviceID *string,
+) (func(after string) iter.Seq[*model.Maintenance], error) {
 	if serviceID == nil {
 		return func(after string) iter.Seq[*model.Maintenance] {
 			all := state.MaintenancesAfter(v, model.MaintenanceID(after))
-			return state.Where(all, func(m *model.Maintenance) bool { return coversVisibleService(v, m) })
+			return state.Where(all, func(m *model.Maintenance) bool { return controls(ctx, m) || coversVisibleService(v, m) })
 		}, nil
 	}
 	if err := model.CheckID("serviceId", *serviceID); err != nil {
@@ -54,8 +57,15 @@ func maintenanceLister(v View, serviceID *string) (func(after string) iter.Seq[*
 	if service == nil {
 		return nil, base.ServiceNotFound(id)
 	}
+	all := state.MaintenancesOf(v, service)
+	for m := range state.PlannedMaintenances(v) {
+		if controls(ctx, m) && state.MatchesMaintenance(v, service, m) {
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, state.CompareMaintenances)
 	return func(after string) iter.Seq[*model.Maintenance] {
-		return state.Where(slices.Values(state.MaintenancesOf(v, service)), func(m *model.Maintenance) bool {
+		return state.Where(slices.Values(all), func(m *model.Maintenance) bool {
 			return state.SequenceNumber(string(m.ID)) > state.SequenceNumber(after)
 		})
 	}, nil
@@ -73,7 +83,7 @@ func coversVisibleService(v View, maintenance *model.Maintenance) bool {
 }
 
 // CoveredServices returns a page of the services that a maintenance covers and that the caller can see, in order of
-// their number. It includes the removed leases that can return.
+// their number. It includes the removed ones that can return.
 func (r *Area) CoveredServices(
 	ctx context.Context, id model.MaintenanceID, page model.PageInput,
 ) (*model.ServiceConnection, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
@@ -11,15 +12,13 @@ import (
 	"github.com/muster-cloud/muster/server/core/fleet"
 )
 
-// maintenanceTarget is a target of a request: a service, a node or a selector.
-//
-// A target usually has one maintenance at most. It gets a second one if a limited key sends a request while the first
-// one covers services beyond that key, because the key must not shorten the time of those.
+// maintenanceTarget is a target of a request: a service, a node or a selector. It has one maintenance for each scope and
+// start, because a limited key must not shorten the time of the services beyond it.
 type maintenanceTarget struct {
-	blank    model.Maintenance    // a maintenance of this target and of the caller, without id and terms
+	wanted   model.Maintenance    // what the request asks for, without id
 	matched  []*model.Service     // what the target matches now, and the caller may change
 	present  []*model.Maintenance // the stored maintenances that the request changes or ends, oldest first
-	services []*model.Service     // what the request applies to, with removed leases, in order of their number
+	services []*model.Service     // what the request applies to, with removed ones, in order of their number
 }
 
 // changes reports whether the request changes or ends a maintenance of one of its services.
@@ -37,58 +36,94 @@ func servicesOf(targets []maintenanceTarget) []*model.Service {
 }
 
 // findTargets returns the targets of an input, which share no service, and the replicas that a node's maintenance skips.
+// wanted is the result of maintenanceOfRequest.
 func findTargets(
-	ctx context.Context, v View, in model.SetMaintenanceInput,
+	ctx context.Context, v View, in model.SetMaintenanceInput, wanted model.Maintenance,
 ) (targets []maintenanceTarget, replicas []*model.Service, err error) {
-	add := func(target model.MaintenanceTarget, matched ...*model.Service) {
-		targets = append(targets, resolveTarget(ctx, v, in, target, matched))
-	}
 	replicas = []*model.Service{}
 	switch {
+	case in.Selector != nil:
+		wanted.Target.Selector = in.Selector
 	case in.NodeID != "":
 		uid, err := base.ResolveNodeUID(v, &in.NodeID)
 		if err != nil {
 			return nil, nil, err
 		}
-		matched, skipped, err := selectOnNode(ctx, v, uid, in)
-		if err != nil {
+		if replicas, err = replicasToSkip(ctx, v, uid, in); err != nil {
 			return nil, nil, err
 		}
-		replicas = append(replicas, skipped...)
-		add(model.MaintenanceTarget{NodeID: new(v.NodeByUID(uid).ID), NodeUID: uid}, matched...)
-	case in.Selector != nil:
-		add(model.MaintenanceTarget{Selector: in.Selector}, selectToChange(ctx, v, in.Selector)...)
+		wanted.OfNode, wanted.Target.NodeID, wanted.Target.NodeUID = true, new(v.NodeByUID(uid).ID), uid
 	default:
-		named, err := findNamed(ctx, v, in)
-		if err != nil {
-			return nil, nil, err
+		targets, err = findNamedTargets(ctx, v, in, wanted)
+		return targets, replicas, err
+	}
+	return append(targets, resolveTarget(ctx, v, in, wanted, matchingServices(v, &wanted))), replicas, nil
+}
+
+// findNamedTargets returns a target for each service that an input names.
+func findNamedTargets(
+	ctx context.Context, v View, in model.SetMaintenanceInput, wanted model.Maintenance,
+) (targets []maintenanceTarget, err error) {
+	names := in.ServiceIDs
+	if in.ServiceID != "" {
+		names = []model.ServiceID{in.ServiceID}
+	}
+	isFound := map[model.ServiceID]bool{}
+	for _, name := range names {
+		var matched []*model.Service
+		service, err := findForMaintenance(ctx, v, name)
+		if err == nil {
+			matched, err = append(matched, service), checkVersion(service, in.IfVersion)
+			wanted.Target.ServiceID, wanted.Target.Identity = new(service.ID), state.IdentityOf(service)
+		} else if awaiting := findAwaiting(ctx, v, name); awaiting != nil && in.End {
+			wanted.Target, err = awaiting.Target, nil
 		}
-		for _, service := range named {
-			add(model.MaintenanceTarget{ServiceID: new(service.ID)}, service)
+		if err != nil {
+			return nil, err
+		}
+		if id := *wanted.Target.ServiceID; !isFound[id] {
+			isFound[id] = true
+			targets = append(targets, resolveTarget(ctx, v, in, wanted, matched))
 		}
 	}
-	return targets, replicas, nil
+	return targets, nil
+}
+
+// findAwaiting returns the maintenance of the one removed service that has an id or a name such as db@10.0.0.7, or nil.
+func findAwaiting(ctx context.Context, v View, name model.ServiceID) (found *model.Maintenance) {
+	for m := range state.MaintenancesAfter(v, "") {
+		if m.Target.ServiceID == nil || !controls(ctx, m) || len(matchingServices(v, m)) > 0 {
+			continue
+		}
+		rest, hasName := strings.CutPrefix(m.Target.Identity, string(name))
+		isNamed := hasName && (rest == "" || strings.ContainsAny(rest[:1], "@: "))
+		if !isNamed && *m.Target.ServiceID != name {
+			continue
+		}
+		if found != nil && found.TargetKey() != m.TargetKey() {
+			return nil
+		}
+		found = m
+	}
+	return found
 }
 
 // resolveTarget finds the maintenances and the services to which a request for a target applies.
 func resolveTarget(
-	ctx context.Context, v View, in model.SetMaintenanceInput, of model.MaintenanceTarget, matched []*model.Service,
+	ctx context.Context, v View, in model.SetMaintenanceInput, wanted model.Maintenance, matched []*model.Service,
 ) maintenanceTarget {
-	target := maintenanceTarget{blank: model.Maintenance{Target: of, OfNode: of.NodeID != nil}, matched: matched}
-	if principal := model.PrincipalOf(ctx); principal.Role == model.Registrar {
-		target.blank.ByRegistrar, target.blank.Target.Registrar = true, principal.Key
-	}
-	for maintenance := range state.MaintenancesOfTarget(v, target.blank.TargetKey()) {
-		own, hasOthers := coveredToChange(ctx, v, maintenance)
-		if in.End || !hasOthers {
-			target.present = append(target.present, maintenance)
+	target := maintenanceTarget{wanted: wanted, matched: matched}
+	for m := range state.MaintenancesOfTarget(v, wanted.TargetKey()) {
+		own, hasOthers := coveredToChange(ctx, v, m)
+		if isAddressed(in, m, &wanted) && (in.End || !hasOthers) {
+			target.present = append(target.present, m)
 			target.services = append(target.services, own...)
 		}
 	}
-	slices.SortFunc(target.present, compareNumbers)
+	slices.SortFunc(target.present, state.CompareMaintenances)
 
 	addsServices := !in.End && !in.KeepEnd
-	endsNamed := in.End && of.ServiceID != nil // the result has such a service even if it was not in maintenance
+	endsNamed := in.End && wanted.Target.ServiceID != nil // the result has such a service even if it was not in maintenance
 	if addsServices || endsNamed {
 		target.services = append(target.services, matched...)
 	}
@@ -99,11 +134,35 @@ func resolveTarget(
 	return target
 }
 
+// isAddressed reports whether a request changes or ends a stored maintenance of its target.
+func isAddressed(in model.SetMaintenanceInput, stored, wanted *model.Maintenance) bool {
+	hasSameStart := stored.StartsAt.Equal(wanted.StartsAt)
+	hasSameNodes := slices.Equal(stored.Scope.Nodes, wanted.Scope.Nodes)
+	switch {
+	case stored.Scope.Project != wanted.Scope.Project:
+		return false
+	case in.End:
+		return !stored.IsPlanned
+	case stored.Target.ServiceID == nil && stored.IsStanding && !hasSameNodes:
+		return false
+	case in.KeepEnd && in.StartsAt == nil:
+		return !stored.IsPlanned
+	}
+	return hasSameStart
+}
+
+// controls reports whether the caller may end a standing maintenance as a whole, whichever services it covers.
+func controls(ctx context.Context, m *model.Maintenance) bool {
+	own := maintenanceScope(ctx)
+	hasSameScope := !own.Unlimited() && own.Project == m.Scope.Project && slices.Equal(own.Nodes, m.Scope.Nodes)
+	return m.IsStanding && (state.ScopeOf(ctx).All() || hasSameScope)
+}
+
 // coveredToChange returns the services of a maintenance that the caller may change, and whether it covers others too.
 func coveredToChange(
 	ctx context.Context, v View, maintenance *model.Maintenance,
 ) (own []*model.Service, hasOthers bool) {
-	principal, scope := model.PrincipalOf(ctx), state.ScopeOf(ctx)
+	principal, scope, hasControl := model.PrincipalOf(ctx), state.ScopeOf(ctx), controls(ctx, maintenance)
 	mayChange := func(service *model.Service) bool {
 		if principal.Role == model.Registrar {
 			return state.RegistrarOf(service) == principal.Key
@@ -111,28 +170,13 @@ func coveredToChange(
 		return scope.All() || service.External == nil && scope.SeesInstance(v, v.AnyInstance(service.InstanceID))
 	}
 	for service := range state.CoveredServices(v.Unrestricted(), maintenance.ID, "") {
-		if mayChange(service) {
+		if hasControl || mayChange(service) {
 			own = append(own, service)
 		} else {
 			hasOthers = true
 		}
 	}
 	return own, hasOthers
-}
-
-// findNamed returns the services that an input names.
-func findNamed(ctx context.Context, v View, in model.SetMaintenanceInput) ([]*model.Service, error) {
-	ids := in.ServiceIDs
-	if in.ServiceID != "" {
-		ids = []model.ServiceID{in.ServiceID}
-	}
-	return findEach(ids, func(id model.ServiceID) (*model.Service, error) {
-		service, err := findForMaintenance(ctx, v, id)
-		if err != nil {
-			return nil, err
-		}
-		return service, checkVersion(service, in.IfVersion)
-	})
 }
 
 // findForMaintenance returns the service with an id or name, if the caller may change its maintenance.
@@ -156,23 +200,22 @@ func findForMaintenance(ctx context.Context, v View, id model.ServiceID) (*model
 	return s, nil
 }
 
-// selectOnNode returns the services that a node matches, and its replicas, which have no maintenance. A limited key may
-// not change an external service. It cannot begin the maintenance of a node that has one, which would stay in the feed.
-func selectOnNode(
+// replicasToSkip returns the replicas of a node, which have no maintenance. A key for some nodes may not change an
+// external service. It cannot begin the maintenance of a node that has one, which would stay in the feed.
+func replicasToSkip(
 	ctx context.Context, v View, uid model.NodeUID, in model.SetMaintenanceInput,
-) (matched, replicas []*model.Service, err error) {
+) ([]*model.Service, error) {
+	replicas := []*model.Service{}
 	for _, s := range servicesOn(v, uid) {
-		isBeyondKey := s.External != nil && !v.Scope.All()
 		switch {
-		case s.Gone(), s.Status == model.ServiceRemoving, s.Status == model.ServiceUnknown, s.IsPlaceholder():
-		case in.End && (s.Replica != nil || isBeyondKey):
+		case in.End, s.Gone(), s.Status == model.ServiceRemoving, s.Status == model.ServiceUnknown, s.IsPlaceholder():
 		case s.Replica != nil:
 			replicas = append(replicas, s)
-		case isBeyondKey:
-			return nil, nil, requireRoleForExternal(ctx)
-		default:
-			matched = append(matched, s)
+		case s.External != nil:
+			if err := requireRoleForExternal(ctx); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return matched, replicas, nil
+	return replicas, nil
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ServiceWarnings names the checks of a service that do something else than they seem to, and the entries that
-// neither a failure nor a maintenance withdraws.
+// ServiceWarnings names the checks of a service that do something else than they seem to, the maintenances that
+// have taken it in, and the entries that neither a failure nor a maintenance withdraws.
 func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.Warning) {
 	if service.Gone() {
 		return nil
 	}
-	warnings = e.warnOfChecks(service)
+	warnings = append(e.warnOfChecks(service), MaintenanceWarnings(e.View, service)...)
 	for _, entry := range e.Facts.ManualEntries(service) {
 		effect, removal := describeManualEntry(entry)
 		warnings = append(warnings, model.Warning{

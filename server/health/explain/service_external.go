@@ -22,11 +22,11 @@ func (e Explainer) judgeExternal(s *model.Service) (found []*Finding, unsettled 
 	}
 	v := e.ServiceVerdict(s)
 	hasOnlyWarning := v.State == degraded && state.ServiceRecordVerdict(s).Severity == model.SeverityOK
-	if v.Severity.IsProblem() && !hasOnlyWarning { // that is a problem by itself
+	if v.Severity.IsProblem() && !hasOnlyWarning && !state.IsInMaintenance(s) { // those are problems by themselves
 		return append([]*Finding{e.serviceFinding(s, nil, v.Severity)}, e.checkWarnings(s)...), true
 	}
 	awaitsEntries := len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
-	return append(e.maintenanceNotices(s, nil), e.checkWarnings(s)...), awaitsEntries
+	return append(e.maintenanceFindings(s, nil), e.checkWarnings(s)...), awaitsEntries
 }
 
 // externalFinding returns the part of a finding that other services get from their instance.

@@ -121,8 +121,8 @@ func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled
 		isReplica = isReplica || s.Replica != nil
 		awaitsEntries := v.Severity == model.SeverityOK && len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
 		unsettled = unsettled || awaitsEntries || v.Severity == model.SeverityBusy
-		found = append(found, e.maintenanceNotices(s, i)...)
-		own := v.State == stuck || s.Replica == nil && !v.Stale
+		found = append(found, e.maintenanceFindings(s, i)...)
+		own := v.State == stuck || s.Replica == nil && !v.Stale && !state.IsInMaintenance(s)
 		instanceIsWell := i.Status == model.Running || hasLostItsInstance(s, i)
 		if own && v.Severity.IsProblem() && instanceIsWell && !i.Isolated {
 			f := e.serviceFinding(s, i, v.Severity)

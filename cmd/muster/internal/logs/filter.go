@@ -51,19 +51,11 @@ func parseLogTime(flag, text string, now time.Time) (*time.Time, error) {
 	if age, err := units.Duration(text); err == nil {
 		return new(now.Add(-age.Abs())), nil
 	}
-	for _, clock := range []string{"15:04:05Z07:00", "15:04:05", "15:04Z07:00", "15:04"} {
-		for _, layout := range []string{time.DateOnly, time.DateOnly + "T" + clock, time.DateOnly + " " + clock} {
-			if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-				return &t, nil
-			}
+	if t, hasDate, isValid := units.Time(text, now); isValid {
+		if !hasDate && t.After(now) && flag == "--since" {
+			t = t.AddDate(0, 0, -1)
 		}
-		if t, err := time.ParseInLocation(time.DateOnly+" "+clock, now.Format(time.DateOnly)+" "+text,
-			now.Location()); err == nil {
-			if t.After(now) && flag == "--since" {
-				t = t.AddDate(0, 0, -1)
-			}
-			return &t, nil
-		}
+		return &t, nil
 	}
 	return nil, exit.UsageError("%s %s is not a time; use an age such as 10m or 2d, or 14:30, 2026-03-01 or "+
 		"2026-03-01T14:30:00Z", flag, output.Quote(text))

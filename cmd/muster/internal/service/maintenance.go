@@ -10,9 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
+	"github.com/muster-cloud/muster/internal/text/units"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -23,8 +25,9 @@ from rendered files and from the targets of Prometheus. Its checks continue, but
 failure raises no alert and does not count towards --remove-after.
 
 Each service, node and selector has its own maintenance, and a service stays out while
-any of them covers it. Repeat the command to change the reason or the end, and to add
-the services that match by now. muster maintenance list shows all maintenances.
+any of them covers it. A maintenance also takes in the services that match later, such
+as one that registers again after a restart. Repeat the command to change the reason or
+the end. muster maintenance list shows all maintenances.
 
 Some traffic still reaches the service:
   - The domains and forwarded ports of its instance keep serving.
@@ -40,7 +43,7 @@ func serviceMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Take a service out of the discovery feed without stopping it",
 		Long:  "Take a service out of the discovery feed without stopping it." + selectionHelp + maintenanceEffects,
 		Example: "  muster service maintenance db --reason 'new disk' --for 1h\n  muster service maintenance db --end\n" +
-			"  muster service maintenance --label rack=7 --for 1h",
+			"  muster service maintenance --label rack=7 --at 22:00 --for 4h",
 		Args: which.checkArgs,
 	}
 	return withMaintenance(cli, c, &which, func(in *model.SetMaintenanceInput, names []string) {
@@ -57,7 +60,7 @@ func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "maintenance NODE",
 		Short:   "Take the services of a node out of the discovery feed",
-		Long:    "Put the current services of a node into maintenance, without stopping them." + maintenanceEffects,
+		Long:    "Put the services of a node into maintenance, without stopping them." + maintenanceEffects,
 		Example: "  muster node maintenance web-1 --reason 'new kernel' --for 30m\n  muster node maintenance web-1 --end",
 		Args:    kit.ExactArgs(1, "the name of a node"),
 	}
@@ -74,6 +77,7 @@ func withMaintenance(
 	var input model.SetMaintenanceInput
 	var duration time.Duration
 	var yes bool
+	var start string
 	if which == nil {
 		which = &selection{}
 	} else {
@@ -83,15 +87,37 @@ func withMaintenance(
 	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that tells others the reason for the maintenance")
 	c.Flags().DurationVar(&duration, "for", 0,
 		"time after which the maintenance ends by itself; if unset, it lasts until --end")
+	c.Flags().StringVar(&start, "at", "",
+		"`TIME` at which the maintenance begins, such as 22:00 or 2027-03-01T22:00Z; if unset, at once")
 	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance of this service, node or selector, and no other")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		setTarget(&input, args)
 		if c.Flags().Changed("for") {
 			input.Duration = &duration
 		}
+		if c.Flags().Changed("at") {
+			at, err := parseStart(start, time.Now())
+			if err != nil {
+				return err
+			}
+			input.StartsAt = &at
+		}
 		return setMaintenance(c.Context(), cli, which, input, yes)
 	}
 	return c
+}
+
+// parseStart reads a date with an optional time, or a time of day, which means its next occurrence.
+func parseStart(text string, now time.Time) (time.Time, error) {
+	start, hasDate, isValid := units.Time(text, now)
+	if !isValid {
+		return start, exit.UsageError("--at %s is not a time; use 22:00, '2027-03-01 22:00' or 2027-03-01T22:00Z",
+			output.Quote(text))
+	}
+	if !hasDate && start.Before(now) {
+		return start.AddDate(0, 0, 1), nil
+	}
+	return start, nil
 }
 
 func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input model.SetMaintenanceInput, yes bool) error {
@@ -123,7 +149,7 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 		}
 		noteRemaining(cli, result.Remaining)
 	} else {
-		which.noteIfEmpty(cli, result.Services)
+		noteIfNoneIsCovered(cli, result)
 		noteSkipped(cli, result.Skipped, input.NodeID)
 		noteWhatStillServes(cli, result)
 		for _, service := range result.Services {
@@ -134,7 +160,37 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 		}
 	}
 	services := pointersTo(result.Services)
-	return cli.PrintResult(result, func(w io.Writer) { serviceListing(cli).PrintTable(w, services...) })
+	return cli.PrintResult(result, func(w io.Writer) {
+		if len(services) > 0 || input.End {
+			serviceListing(cli).PrintTable(w, services...)
+		}
+	})
+}
+
+func noteIfNoneIsCovered(cli *kit.CLI, result *client.MaintenanceResult) {
+	if len(result.Services) > 0 {
+		return
+	}
+	if len(result.Maintenances) == 0 {
+		cli.Notify("no service that this key may change matches")
+	}
+	for _, m := range result.Maintenances {
+		if m.Since.After(time.Now()) {
+			notePlanned(cli, m)
+			continue
+		}
+		cli.Notify("warning: %s matches no service now, and covers those that match later; end it with "+
+			"muster maintenance end %s", nameOfMaintenance(m), m.ID)
+	}
+}
+
+func notePlanned(cli *kit.CLI, m client.MaintenanceSummary) {
+	cli.Notify("%s begins at %s; to cancel it, run muster maintenance end %s",
+		nameOfMaintenance(m), m.Since.UTC().Format(time.RFC3339), m.ID)
+}
+
+func nameOfMaintenance(m client.MaintenanceSummary) string {
+	return output.OneLine(phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar))
 }
 
 func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult) {
@@ -158,8 +214,11 @@ func noteSkipped(cli *kit.CLI, skipped []client.Service, node string) {
 func noteRemaining(cli *kit.CLI, remaining []client.MaintenanceSummary) {
 	const mostNamed = 5
 	for _, m := range remaining[:min(len(remaining), mostNamed)] {
-		name := phrase.MaintenanceName(m.ID, m.Target, m.ByRegistrar)
-		cli.Notify("%s keeps its services out of the feed%s", output.OneLine(name), inBrackets(m.Reason))
+		if m.Since.After(time.Now()) {
+			notePlanned(cli, m)
+			continue
+		}
+		cli.Notify("%s keeps its services out of the feed%s", nameOfMaintenance(m), inBrackets(m.Reason))
 	}
 	if more := len(remaining) - mostNamed; more > 0 {
 		cli.Notify("muster maintenance list shows %s", phrase.Counted(more, "further maintenance"))

@@ -42,9 +42,9 @@ func maintenanceListCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the maintenances, with their targets and services",
-		Long: `List the maintenances, oldest first. A service is out of the discovery feed while any
-maintenance covers it. To begin one, use muster service maintenance or
-muster node maintenance.`,
+		Long: `List the maintenances, oldest first, with the planned ones. A service is out of the
+discovery feed while any maintenance covers it. To begin one, use
+muster service maintenance or muster node maintenance.`,
 		Example: "  muster maintenance list\n  muster maintenance list --service db@10.0.0.7",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -80,8 +80,11 @@ func printMaintenances(cli *kit.CLI, w io.Writer, all []*client.ListedMaintenanc
 		if m.Until != nil {
 			end = m.Until.UTC().Format(time.RFC3339)
 		}
-		t.AddRow(string(m.ID), phrase.MaintenanceTarget(m.Target), setter, coveredNames(m),
-			phrase.Ago(time.Now(), m.Since), end, m.Reason)
+		age := phrase.Ago(time.Now(), m.Since)
+		if m.Since.After(time.Now()) {
+			age = "begins " + m.Since.UTC().Format(time.RFC3339)
+		}
+		t.AddRow(string(m.ID), phrase.MaintenanceTarget(m.Target), setter, coveredNames(m), age, end, m.Reason)
 	}
 	t.Print(w)
 }

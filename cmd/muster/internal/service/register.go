@@ -122,7 +122,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 
 // printWarnings prints those of a service, and of its instance if it has one.
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
-	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 {
+	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 || s.Maintenance != nil {
 		warnings, _ := api.ServiceWarnings(ctx, s.ID) // the change has succeeded in any case
 		consent.PrintWarnings(cli, slices.DeleteFunc(warnings, isAboutUse))
 	}

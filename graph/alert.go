@@ -20,7 +20,7 @@ func (r *mutationResolver) AddAlertTarget(
 func (r *mutationResolver) RemoveAlertTarget(
 	ctx context.Context, input generated.RemoveAlertTargetInput,
 ) (*generated.RemoveAlertTargetPayload, error) {
-	discarded, revision, err := r.registry.Alerts.RemoveTarget(ctx, input.Name)
+	discarded, revision, err := r.registry.Alerts.RemoveTarget(ctx, input.Name, input.Acknowledge...)
 	return &generated.RemoveAlertTargetPayload{Discarded: discarded, Revision: revision}, err
 }
 

@@ -86,7 +86,7 @@ func (g gate) admit(ctx context.Context, field *graphql.FieldContext, requires m
 // checkValue applies the rule of an argument or an input field, and those of the fields within it.
 func (g gate) checkValue(ctx context.Context, owner, name string, of *ast.Type, value any) error {
 	rule := g.rules[owner][name]
-	if value != nil && rule == "" {
+	if value != nil && rule == "" || rule == "refused" && !isEmpty(value) {
 		return transport.Caller(ctx).BeyondProject("set %s of %s: omit it", name, owner)
 	}
 	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice {
@@ -109,8 +109,14 @@ func (g gate) checkValue(ctx context.Context, owner, name string, of *ast.Type, 
 	return nil
 }
 
+// isEmpty reports whether a value asks for nothing. Clients and the defaults of the schema fill in such values.
+func isEmpty(value any) bool {
+	v := reflect.ValueOf(value)
+	return value == nil || v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0
+}
+
 func (g gate) applyRule(ctx context.Context, rule string, value any) error {
-	if value == nil || rule == "free" || rule == "seen" || rule == "commit" {
+	if value == nil || slices.Contains([]string{"free", "refused", "seen", "commit"}, rule) {
 		return nil
 	}
 	name := fmt.Sprint(value)

@@ -13,7 +13,9 @@ import (
 // and says for each of their arguments and input fields how the server checks that. The file must cover them all.
 func TestDeployerRules_CoverEveryInputThatADeployerCanReach(t *testing.T) {
 	rules := parseDeployerRules()
-	validRules := []string{"free", "seen", "commit", "project", "app", "secret", "volume", "host", "subject", "peer"}
+	validRules := []string{
+		"free", "refused", "seen", "commit", "project", "app", "secret", "volume", "host", "subject", "peer",
+	}
 
 	for owner, names := range inputsOfListedOperations(rules) {
 		for _, name := range names {

@@ -149,3 +149,7 @@ func (r *instanceResolver) Node(ctx context.Context, instance *model.Instance) (
 func (r *instanceResolver) Changes(ctx context.Context, instance *model.Instance, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(instance.ID), first)
 }
+
+func (r *instanceResolver) Project(ctx context.Context, instance *model.Instance) (string, error) {
+	return r.at(ctx).Seen(ctx).ProjectOfInstance(instance), nil
+}

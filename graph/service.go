@@ -232,3 +232,7 @@ func (r *serviceResolver) ResponseTimes(
 func (checkResolver) JSON(_ context.Context, check *model.Check) (model.Map, error) {
 	return base.OrEmpty(check.JSON), nil
 }
+
+func (r *serviceResolver) Project(ctx context.Context, service *model.Service) (string, error) {
+	return r.at(ctx).Seen(ctx).ProjectOfService(service), nil
+}

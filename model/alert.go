@@ -59,7 +59,9 @@ type AlertTarget struct {
 	Service        string        `json:"service"` // the scheme of its URL
 	After          time.Duration `json:"after"`
 	HeartbeatEvery time.Duration `json:"heartbeatEvery"` // 0: it gets alerts
-	Waiting        int           `json:"waiting"`        // messages
+	Project        string        `json:"project"`        // empty: any
+	Labels         Map           `json:"labels"`
+	Waiting        int           `json:"waiting"` // messages
 	DeliveredAt    *time.Time    `json:"deliveredAt"`
 	Problem        string        `json:"problem"`
 }
@@ -78,7 +80,8 @@ type Alert struct {
 
 // AlertSilence holds back the messages about new problems.
 type AlertSilence struct {
-	Subject string    `json:"subject"` // KIND/NAME; empty: everything
+	Subject string    `json:"subject"`          // KIND/NAME; empty: everything
+	Labels  Map       `json:"labels,omitempty"` // it covers only the subjects that have all of these
 	Until   time.Time `json:"until"`
 	Reason  string    `json:"reason"`
 }
@@ -90,6 +93,10 @@ type AddAlertTargetInput struct {
 	After          *time.Duration `json:"after,omitzero"`          // nil: DefaultAlertAfter
 	HeartbeatEvery *time.Duration `json:"heartbeatEvery,omitzero"` // nil: the target gets alerts
 	Replace        bool           `json:"replace,omitzero"`
+	// Project and Labels select the alerts. With Replace, nil keeps the stored value, and an empty one removes it.
+	Project     *string  `json:"project,omitzero"`
+	Labels      Map      `json:"labels,omitzero"`
+	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 
 // AddAlertTargetPayload is the result of addAlertTarget.
@@ -102,6 +109,7 @@ type AddAlertTargetPayload struct {
 // SilenceAlertsInput is the input of silenceAlerts.
 type SilenceAlertsInput struct {
 	Subject  string        `json:"subject,omitzero"` // empty: everything
-	Duration time.Duration `json:"duration"`         // 0 ends the silence
+	Labels   Map           `json:"labels,omitzero"`
+	Duration time.Duration `json:"duration"` // 0 ends the silence
 	Reason   string        `json:"reason"`
 }

@@ -124,6 +124,7 @@ type InstanceFacets struct {
 	Name    string  `json:"name,omitempty"`
 	NodeUID NodeUID `json:"nodeUid,omitempty"` // or the node that it was pinned to
 	AppPath string  `json:"appPath,omitempty"`
+	Project string  `json:"project,omitempty"`
 	// Movable reports that it may have been on other nodes before.
 	Movable bool `json:"movable,omitempty"`
 }

@@ -55,6 +55,8 @@ const (
 	FeatureVolumeChoice = "volume-choice"
 	// FeatureEphemeral is advertised by agents that apply Assignment.Ephemeral.
 	FeatureEphemeral = "ephemeral"
+	// FeatureInstanceRecords is advertised by agents that keep Assignment.Record, and report it.
+	FeatureInstanceRecords = "instance-records"
 	// FeatureAttach is advertised by agents that apply Assignment.Attach and ExecRequest.Attach.
 	FeatureAttach = "attach"
 	// FeatureLaunchPauses means that the condition LAUNCHES_FAILING expires. Older agents end it only with a launch.
@@ -73,7 +75,7 @@ func Features() []string {
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
 		FeatureCloneKeys, FeatureVolumeKeys, FeatureVolumeChoice, FeatureSystemContainers, FeatureEphemeral,
-		FeatureLaunchPauses,
+		FeatureLaunchPauses, FeatureInstanceRecords,
 	)
 	slices.Sort(features)
 	return features

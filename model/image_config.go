@@ -54,6 +54,9 @@ func checkEntrypoint(words []string) error {
 	return checkWords("entrypoint", words)
 }
 
+// ImageVolumeOwner returns the beginning of the names of an instance's ImageVolumes. Projects share these names.
+func (i *Instance) ImageVolumeOwner() string { return strings.TrimPrefix(i.Project+"."+i.Name, ".") }
+
 // ImageVolume returns the name of the volume for a VOLUME of an image, such as db-var-lib-data. owner is the name of
 // the instance.
 func ImageVolume(owner, path string) string {

@@ -144,6 +144,8 @@ type Instance struct {
 	// TakesTurnsAt has the volumes and host paths for which an ephemeral instance waits in the queue while another one
 	// writes there. It is shared between copies.
 	TakesTurnsAt []string `gorm:"column:takes_turns_at;serializer:json" json:"takesTurnsAt,omitempty"`
+	// Project is the project of an instance without an owner, in lower case; "" for DefaultProject. It never changes.
+	Project string `gorm:"column:project" json:"project,omitempty"`
 	// Attach reports that the command of an ephemeral instance waits for a caller, and has the caller's streams.
 	Attach bool `gorm:"column:attach" json:"attach,omitempty"`
 }
@@ -320,7 +322,8 @@ func (f *InstanceFilter) Matches(i *Instance) bool {
 
 // LaunchInstanceInput has the settings of an instance to launch.
 type LaunchInstanceInput struct {
-	Type         InstanceType   `json:"type,omitempty"` // optional with CPULimit and MemLimitMB
+	Project      string         `json:"project,omitempty"` // empty: that of the key, or else DefaultProject
+	Type         InstanceType   `json:"type,omitempty"`    // optional with CPULimit and MemLimitMB
 	Name         string         `json:"name"`
 	Image        string         `json:"image"`
 	Command      []string       `json:"command"`

@@ -25,6 +25,7 @@ const (
 
 // DeployServiceInput has the settings of a service to deploy, into an existing instance or a new one.
 type DeployServiceInput struct {
+	Project    string      `json:"project,omitempty"` // empty: that of the key, or else DefaultProject
 	InstanceID *InstanceID `json:"instanceId,omitempty"`
 
 	// Settings of the new instance.
@@ -163,6 +164,7 @@ func (in *DeployServiceInput) validatePlace() error {
 // Launch returns the settings of the new instance.
 func (in *DeployServiceInput) Launch() LaunchInstanceInput {
 	launch := LaunchInstanceInput{
+		Project:      in.Project,
 		Name:         in.Name,
 		Image:        cmp.Or(in.Image, DefaultImage),
 		CPULimit:     in.CPULimit,

@@ -36,6 +36,7 @@ type RemoveServicesInput struct {
 	IDs []ServiceID `json:"ids,omitzero"` // or their names
 	// Selector matches the services that have all of these labels, and that the caller may change.
 	Selector    Map      `json:"selector,omitzero"`
+	Project     string   `json:"project,omitempty"` // of Selector and of bare names; see LaunchInstanceInput
 	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 

@@ -8,6 +8,7 @@ type TerminateInstancesInput struct {
 	IDs []InstanceID `json:"ids,omitzero"` // or their names
 	// Selector matches the instances that have all of these labels, except replicas and protected instances.
 	Selector    Map      `json:"selector,omitzero"`
+	Project     string   `json:"project,omitempty"` // of Selector and of bare names; see LaunchInstanceInput
 	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 

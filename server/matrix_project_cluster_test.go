@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/internal/protocol/apischema"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/base"
 )
 
 // projectCluster is a cluster with two like projects. The deployer's is shop. All names of the other one contain zebra, as do
@@ -28,6 +29,8 @@ type projectCluster struct {
 	schema       *ast.Schema
 	own, foreign *strings.Replacer // of the placeholders in calls
 	hidden       *regexp.Regexp    // what the deployer must never read
+	hiddenID     *regexp.Regexp    // the ids among that
+	zebraCursors [2]string         // of a page that ends with zebra's plain instance, and with one that does not exist
 }
 
 func newProjectCluster(t *testing.T) *projectCluster {
@@ -46,7 +49,9 @@ func newProjectCluster(t *testing.T) *projectCluster {
 	w.change(admin, `setSecret(input: {name: "zebra", generate: true})`)
 	w.change(admin, `launchInstance(input: {type: NANO, name: "zebra", nodeId: "a1"})`)
 	w.own, w.foreign = w.addProject("shop", 8001), w.addProject("zebra", 8002)
-	w.hidden = regexp.MustCompile(w.foreign.Replace(`zebra|\b($app|$instance|$service|$volumeJob)\b`))
+	ids := w.foreign.Replace(`\b($app|$instance|$service|$volumeJob|$plain|$deployed|$external|$maintenance)\b`)
+	w.hidden, w.hiddenID = regexp.MustCompile("zebra|"+ids), regexp.MustCompile(ids)
+	w.zebraCursors = [2]string{base.EdgeCursor(w.foreign.Replace("$plain")), base.EdgeCursor("i-999999")}
 	return w
 }
 
@@ -62,6 +67,18 @@ func (w *projectCluster) addProject(name string, port int) *strings.Replacer {
 	w.change(admin, fill(`silenceAlerts(input: {subject: "$project/web", duration: "1h"})`))
 	job := w.must(admin, fill(`mutation { backUpVolume(input: {name: "$project.data"}) { job { id } } }`), "backUpVolume", "job", "id")
 	replica := w.awaitReplica(name + "/web")
+	made := func(mutation, input, object string) string {
+		return w.must(admin, fill(fmt.Sprintf(`mutation { %s(input: {project: "$project", %s}) { %s { id } } }`, mutation, input, object)),
+			mutation, object, "id")
+	}
+	const labels = `labels: {team: "$project"}`
+	words = append(words, "$plain", made("launchInstance", `type: NANO, name: "db", `+labels, "instance"))
+	words = append(words, "$deployed", made("deployService", `type: NANO, name: "$project-db", command: "run"`, "service"))
+	words = append(words, "$external", made("registerService",
+		`name: "ledger", address: "192.0.2.7", port: 5432, checks: {name: "c", kind: TTL, interval: "1h"}, `+labels, "service"))
+	w.keys[name] = w.key("DEPLOYER", fill(`, scope: {project: "$project"}`))
+	maintenance := w.ask(name, `mutation { setMaintenance(input: {selector: {rack: "7"}}) { maintenances { id } } }`)
+	words = append(words, "$maintenance", regexp.MustCompile(`mnt-\d+`).FindString(maintenance.body))
 	return strings.NewReplacer(append(words, "$volumeJob", job, "$app", string(replica.Replica.AppID),
 		"$instance", string(replica.InstanceID), "$service", string(replica.ID))...)
 }
@@ -158,9 +175,14 @@ func (w *projectCluster) selectAll(of *ast.Type, depth int) string {
 // read returns the code of a call's first error, and all that it returns. Of a stream of changes, that is everything up
 // to the present; of another stream, the first event.
 func (w *projectCluster) read(caller, kind, call string) (code, text string) {
+	return w.readTo(caller, kind, call, 2)
+}
+
+// readTo is read that follows links to a depth.
+func (w *projectCluster) readTo(caller, kind, call string, depth int) (code, text string) {
 	name, _, _ := strings.Cut(call, "(")
 	root := w.schema.Types[strings.ToUpper(kind[:1])+kind[1:]]
-	document := kind + " { " + call + w.selectAll(root.Fields.ForName(name).Type, 2) + " }"
+	document := kind + " { " + call + w.selectAll(root.Fields.ForName(name).Type, depth) + " }"
 	if kind != "subscription" {
 		a := w.ask(caller, document)
 		return a.code, a.body

@@ -31,7 +31,10 @@ func deployerCalls() map[string][]string {
 			`changes(objectId: "$app")`, `timeline(filter: {objectId: "$service"})`, `usageHistory(id: "$app")`,
 			`why(id: "$project/web")`, `why(id: "$instance")`, `why(id: "project:$project")`, `why(id: "$project/tidy")`,
 			`why(id: "$project.data")`, `instance(id: "$instance")`, `service(id: "$service")`,
-			`maintenances`, `maintenances(serviceId: "$service")`,
+			`maintenances`, `maintenances(serviceId: "$service")`, `instance(id: "$plain")`, `service(id: "$external")`,
+			`why(id: "$plain")`, `why(id: "$deployed")`, `why(id: "$external")`, `changes(objectId: "$external")`,
+			`planInstanceTermination(input: {ids: "$plain"})`, `planServiceRemoval(input: {ids: "$external"})`,
+			`planMaintenance(input: {serviceId: "$external"})`,
 			`app(id: "$app")`, `app(id: "$project/web")`, `appSettings(id: "$app")`,
 			`project(name: "$project")`, `projectMove(name: "$project")`, `projectVariables(project: "$project")`,
 			`differingProjectVariables(project: "$project", checksums: {of_$project: "0"})`,
@@ -70,6 +73,18 @@ func deployerCalls() map[string][]string {
 			`copyProject(input: {name: "$project", as: "shop"})`,
 			`createVolume(input: {name: "$project.new"})`, `removeVolume(input: {name: "$project.new"})`,
 			`importVolume(input: {name: "$project.imported"})`,
+			`launchInstance(input: {type: NANO, project: "$project", queue: true})`,
+			`deployService(input: {name: "new", instanceId: "$plain", command: "run"})`,
+			`registerService(input: {name: "new", project: "$project", address: "192.0.2.8"})`,
+			`updateService(input: {id: "$external", port: 5433})`,
+			`reportCheck(input: {serviceId: "$external", check: "c", status: OK})`,
+			`setMaintenance(input: {serviceId: "$external"})`, `endMaintenance(input: {id: "$maintenance"})`,
+			`silenceAlerts(input: {subject: "service/$external", duration: "1h"})`,
+			`stopService(input: {id: "$deployed"})`, `startService(input: {id: "$deployed"})`,
+			`removeServices(input: {ids: "$external"})`, `labelInstance(input: {id: "$plain", set: {a: "b"}})`,
+			`updateInstance(input: {id: "$plain", type: MICRO})`, `restartInstance(input: {id: "$plain"})`,
+			`stopInstance(input: {id: "$plain"})`, `startInstance(input: {id: "$plain"})`,
+			`terminateInstances(input: {project: "$project", selector: {a: "c"}})`, `terminateInstance(input: {id: "$plain"})`,
 			`restartService(input: {id: "$service"})`, `launchOneOff(input: {id: "$app", requestId: "c"})`,
 			`launchOneOff(input: {id: "shop/web", settings: {name: "web", image: "$project.web"}})`,
 			`cancelJob(input: {name: "$project/tidy"})`, `runJob(input: {name: "$project/tidy"})`,
@@ -224,6 +239,7 @@ func TestMatrix_DeployerRoutes(t *testing.T) {
 	}
 	for route, refusal := range map[string]model.Code{
 		"/exec/$instance": model.NotFound, "/exec/services/$service": model.NotFound,
+		"/exec/$plain":       model.NotFound,
 		"/forward/$instance": model.NotFound, "/exec/volumes/$project.data": model.Forbidden,
 	} {
 		want[w.own.Replace(route)] = model.Unavailable // the node has no agent

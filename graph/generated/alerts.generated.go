@@ -305,6 +305,26 @@ func (ec *executionContext) _AlertSilence_subject(ctx context.Context, field gra
 	)
 }
 
+var fieldInfo_AlertSilence_labels = graphql.FieldInfo[*executionContext]{Object: "AlertSilence", Child: childFields_Map}
+
+func (ec *executionContext) _AlertSilence_labels(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_AlertSilence_labels,
+		func(ctx context.Context) (any, error) {
+			return obj.Labels, nil
+		},
+		nil,
+
+		ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
+		true,
+		false,
+	)
+}
+
 var fieldInfo_AlertSilence_until = graphql.FieldInfo[*executionContext]{Object: "AlertSilence", Child: childFields_Time}
 
 func (ec *executionContext) _AlertSilence_until(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
@@ -420,6 +440,46 @@ func (ec *executionContext) _AlertTarget_heartbeatEvery(ctx context.Context, fie
 		nil,
 
 		ec.marshalNDuration2timeᚐDuration,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_AlertTarget_project = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_String}
+
+func (ec *executionContext) _AlertTarget_project(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_AlertTarget_project,
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+
+		ec.marshalNString2string,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_AlertTarget_labels = graphql.FieldInfo[*executionContext]{Object: "AlertTarget", Child: childFields_Map}
+
+func (ec *executionContext) _AlertTarget_labels(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_AlertTarget_labels,
+		func(ctx context.Context) (any, error) {
+			return obj.Labels, nil
+		},
+		nil,
+
+		ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap,
 		true,
 		true,
 	)
@@ -684,7 +744,7 @@ func (ec *executionContext) unmarshalInputAddAlertTargetInput(ctx context.Contex
 		asMap["replace"] = false
 	}
 
-	fieldsInOrder := [...]string{"name", "url", "after", "heartbeatEvery", "replace"}
+	fieldsInOrder := [...]string{"name", "url", "after", "heartbeatEvery", "replace", "project", "labels", "acknowledge"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -726,6 +786,27 @@ func (ec *executionContext) unmarshalInputAddAlertTargetInput(ctx context.Contex
 				return it, err
 			}
 			it.Replace = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Project = data
+		case "labels":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("labels"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Labels = data
+		case "acknowledge":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("acknowledge"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Acknowledge = data
 		}
 	}
 	return it, nil
@@ -742,7 +823,7 @@ func (ec *executionContext) unmarshalInputRemoveAlertTargetInput(ctx context.Con
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"name"}
+	fieldsInOrder := [...]string{"name", "acknowledge"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -756,6 +837,13 @@ func (ec *executionContext) unmarshalInputRemoveAlertTargetInput(ctx context.Con
 				return it, err
 			}
 			it.Name = data
+		case "acknowledge":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("acknowledge"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Acknowledge = data
 		}
 	}
 	return it, nil
@@ -776,7 +864,7 @@ func (ec *executionContext) unmarshalInputSilenceAlertsInput(ctx context.Context
 		asMap["reason"] = ""
 	}
 
-	fieldsInOrder := [...]string{"subject", "duration", "reason"}
+	fieldsInOrder := [...]string{"subject", "labels", "duration", "reason"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -805,6 +893,13 @@ func (ec *executionContext) unmarshalInputSilenceAlertsInput(ctx context.Context
 				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
 				return it, graphql.ErrorOnPath(ctx, err)
 			}
+		case "labels":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("labels"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Labels = data
 		case "duration":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("duration"))
 			data, err := ec.unmarshalNDuration2timeᚐDuration(ctx, v)
@@ -1030,6 +1125,11 @@ func (ec *executionContext) _AlertSilence(ctx context.Context, sel ast.Selection
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "labels":
+			out.Values[i] = ec._AlertSilence_labels(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "until":
 			out.Values[i] = ec._AlertSilence_until(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -1086,6 +1186,16 @@ func (ec *executionContext) _AlertTarget(ctx context.Context, sel ast.SelectionS
 			}
 		case "heartbeatEvery":
 			out.Values[i] = ec._AlertTarget_heartbeatEvery(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "project":
+			out.Values[i] = ec._AlertTarget_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "labels":
+			out.Values[i] = ec._AlertTarget_labels(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}

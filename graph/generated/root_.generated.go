@@ -849,6 +849,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 		switch field {
 		case "subject":
 			return &fieldInfo_AlertSilence_subject
+		case "labels":
+			return &fieldInfo_AlertSilence_labels
 		case "until":
 			return &fieldInfo_AlertSilence_until
 		case "reason":
@@ -864,6 +866,10 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_AlertTarget_after
 		case "heartbeatEvery":
 			return &fieldInfo_AlertTarget_heartbeatEvery
+		case "project":
+			return &fieldInfo_AlertTarget_project
+		case "labels":
+			return &fieldInfo_AlertTarget_labels
 		case "waiting":
 			return &fieldInfo_AlertTarget_waiting
 		case "deliveredAt":
@@ -2568,6 +2574,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_Instance_id
 		case "name":
 			return &fieldInfo_Instance_name
+		case "project":
+			return &fieldInfo_Instance_project
 		case "status":
 			return &fieldInfo_Instance_status
 		case "severity":
@@ -5140,6 +5148,8 @@ func (ec *executionContext) LookupFieldInfo(object, field string) *graphql.Field
 			return &fieldInfo_Service_id
 		case "name":
 			return &fieldInfo_Service_name
+		case "project":
+			return &fieldInfo_Service_project
 		case "address":
 			return &fieldInfo_Service_address
 		case "port":

@@ -35,6 +35,8 @@ type HealthChangeResolver interface {
 	Severity(ctx context.Context, obj *model.Event) (*model.Severity, error)
 }
 type InstanceResolver interface {
+	Project(ctx context.Context, obj *model.Instance) (string, error)
+
 	Severity(ctx context.Context, obj *model.Instance) (model.Severity, error)
 	Reason(ctx context.Context, obj *model.Instance) (string, error)
 	Why(ctx context.Context, obj *model.Instance) (*model.Why, error)
@@ -317,6 +319,8 @@ type RegistrationResolver interface {
 	Stale(ctx context.Context, obj *model.Entry) (bool, error)
 }
 type ServiceResolver interface {
+	Project(ctx context.Context, obj *model.Service) (string, error)
+
 	Severity(ctx context.Context, obj *model.Service) (model.Severity, error)
 	Reason(ctx context.Context, obj *model.Service) (string, error)
 	Why(ctx context.Context, obj *model.Service) (*model.Why, error)
@@ -9027,6 +9031,26 @@ func (ec *executionContext) _Instance_name(ctx context.Context, field graphql.Co
 		&fieldInfo_Instance_name,
 		func(ctx context.Context) (any, error) {
 			return obj.Name, nil
+		},
+		nil,
+
+		ec.marshalNString2string,
+		true,
+		true,
+	)
+}
+
+var fieldInfo_Instance_project = graphql.FieldInfo[*executionContext]{Object: "Instance", Child: childFields_String, IsMethod: true, IsResolver: true}
+
+func (ec *executionContext) _Instance_project(ctx context.Context, field graphql.CollectedField, obj *model.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Instance_project,
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Instance().Project(ctx, obj)
 		},
 		nil,
 
@@ -25403,6 +25427,26 @@ func (ec *executionContext) _Service_name(ctx context.Context, field graphql.Col
 	)
 }
 
+var fieldInfo_Service_project = graphql.FieldInfo[*executionContext]{Object: "Service", Child: childFields_String, IsMethod: true, IsResolver: true}
+
+func (ec *executionContext) _Service_project(ctx context.Context, field graphql.CollectedField, obj *model.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveFieldWithInfo(
+		ctx,
+		ec.OperationContext,
+		ec,
+		field,
+		&fieldInfo_Service_project,
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Service().Project(ctx, obj)
+		},
+		nil,
+
+		ec.marshalNString2string,
+		true,
+		true,
+	)
+}
+
 var fieldInfo_Service_address = graphql.FieldInfo[*executionContext]{Object: "Service", Child: childFields_String, IsMethod: true}
 
 func (ec *executionContext) _Service_address(ctx context.Context, field graphql.CollectedField, obj *model.Service) (ret graphql.Marshaler) {
@@ -31608,7 +31652,7 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 		asMap["ifMissing"] = false
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId", "entrypoint", "capabilities", "stopSignal", "skipImageCheck", "runtime", "ifMissing"}
+	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId", "entrypoint", "capabilities", "stopSignal", "skipImageCheck", "runtime", "ifMissing", "project"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -31846,6 +31890,28 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 				return it, err
 			}
 			it.IfMissing = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			directive0 := func(ctx context.Context) (any, error) { return ec.unmarshalOString2string(ctx, v) }
+
+			directive1 := func(ctx context.Context) (any, error) {
+				if ec.Directives.NonEmpty == nil {
+					var zeroVal string
+					return zeroVal, errors.New("directive nonEmpty is not implemented")
+				}
+				return ec.Directives.NonEmpty(ctx, obj, directive0)
+			}
+
+			tmp, err := directive1(ctx)
+			if err != nil {
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
+			if data, ok := tmp.(string); ok {
+				it.Project = data
+			} else {
+				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
 		}
 	}
 	return it, nil
@@ -32798,7 +32864,7 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 		asMap["attach"] = false
 	}
 
-	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId", "entrypoint", "capabilities", "persistent", "rootVolume", "removeVolumes", "userNamespace", "restart", "stopGrace", "protected", "sshKeys", "userData", "ifMissing", "nesting", "ephemeral", "maxLifetime", "attach", "acknowledge", "hosts"}
+	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId", "entrypoint", "capabilities", "persistent", "rootVolume", "removeVolumes", "userNamespace", "restart", "stopGrace", "protected", "sshKeys", "userData", "ifMissing", "nesting", "ephemeral", "maxLifetime", "attach", "acknowledge", "project", "hosts"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -33029,6 +33095,28 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 				return it, err
 			}
 			it.Acknowledge = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			directive0 := func(ctx context.Context) (any, error) { return ec.unmarshalOString2string(ctx, v) }
+
+			directive1 := func(ctx context.Context) (any, error) {
+				if ec.Directives.NonEmpty == nil {
+					var zeroVal string
+					return zeroVal, errors.New("directive nonEmpty is not implemented")
+				}
+				return ec.Directives.NonEmpty(ctx, obj, directive0)
+			}
+
+			tmp, err := directive1(ctx)
+			if err != nil {
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
+			if data, ok := tmp.(string); ok {
+				it.Project = data
+			} else {
+				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
 		case "hosts":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("hosts"))
 			data, err := ec.unmarshalOHostInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostInputᚄ(ctx, v)
@@ -33744,7 +33832,7 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 		asMap["replace"] = false
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "ports", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId", "ifMissing", "address", "nodeId", "removeAfter", "replace", "labels"}
+	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "ports", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId", "ifMissing", "address", "nodeId", "removeAfter", "replace", "labels", "project"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -33863,6 +33951,28 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 				return it, err
 			}
 			it.Labels = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			directive0 := func(ctx context.Context) (any, error) { return ec.unmarshalOString2string(ctx, v) }
+
+			directive1 := func(ctx context.Context) (any, error) {
+				if ec.Directives.NonEmpty == nil {
+					var zeroVal string
+					return zeroVal, errors.New("directive nonEmpty is not implemented")
+				}
+				return ec.Directives.NonEmpty(ctx, obj, directive0)
+			}
+
+			tmp, err := directive1(ctx)
+			if err != nil {
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
+			if data, ok := tmp.(string); ok {
+				it.Project = data
+			} else {
+				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
 		}
 	}
 	return it, nil
@@ -34149,7 +34259,7 @@ func (ec *executionContext) unmarshalInputRemoveServicesInput(ctx context.Contex
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"ids", "selector", "acknowledge"}
+	fieldsInOrder := [...]string{"ids", "selector", "acknowledge", "project"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -34177,6 +34287,28 @@ func (ec *executionContext) unmarshalInputRemoveServicesInput(ctx context.Contex
 				return it, err
 			}
 			it.Acknowledge = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			directive0 := func(ctx context.Context) (any, error) { return ec.unmarshalOString2string(ctx, v) }
+
+			directive1 := func(ctx context.Context) (any, error) {
+				if ec.Directives.NonEmpty == nil {
+					var zeroVal string
+					return zeroVal, errors.New("directive nonEmpty is not implemented")
+				}
+				return ec.Directives.NonEmpty(ctx, obj, directive0)
+			}
+
+			tmp, err := directive1(ctx)
+			if err != nil {
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
+			if data, ok := tmp.(string); ok {
+				it.Project = data
+			} else {
+				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
 		}
 	}
 	return it, nil
@@ -35362,7 +35494,7 @@ func (ec *executionContext) unmarshalInputTerminateInstancesInput(ctx context.Co
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"ids", "selector", "acknowledge"}
+	fieldsInOrder := [...]string{"ids", "selector", "acknowledge", "project"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -35390,6 +35522,28 @@ func (ec *executionContext) unmarshalInputTerminateInstancesInput(ctx context.Co
 				return it, err
 			}
 			it.Acknowledge = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			directive0 := func(ctx context.Context) (any, error) { return ec.unmarshalOString2string(ctx, v) }
+
+			directive1 := func(ctx context.Context) (any, error) {
+				if ec.Directives.NonEmpty == nil {
+					var zeroVal string
+					return zeroVal, errors.New("directive nonEmpty is not implemented")
+				}
+				return ec.Directives.NonEmpty(ctx, obj, directive0)
+			}
+
+			tmp, err := directive1(ctx)
+			if err != nil {
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
+			if data, ok := tmp.(string); ok {
+				it.Project = data
+			} else {
+				err := fmt.Errorf(`unexpected type %T from directive, should be string`, tmp)
+				return it, graphql.ErrorOnPath(ctx, err)
+			}
 		}
 	}
 	return it, nil
@@ -37757,6 +37911,11 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 			}
 		case "name":
 			out.Values[i] = ec._Instance_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "project":
+			out.Values[i] = ec._Instance_project(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -42639,6 +42798,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "name":
 			out.Values[i] = ec._Service_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "project":
+			out.Values[i] = ec._Service_project(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}

@@ -8,22 +8,10 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// ProjectOfChecks returns the project whose secrets the checks in an instance use. The id is empty for an external
-// service.
-func ProjectOfChecks(v View, id model.InstanceID) string {
-	whole := v.Unrestricted()
-	if i := whole.AnyInstance(id); i != nil {
-		project, _ := OwnerOf(whole, i)
-		return project
-	}
-	return model.DefaultProject
-}
-
 // CheckSecretOf returns the value of a secret for the header of a service's check. If the process has that secret too,
 // this is the value that it was started with, so that a rotation does not fail the replicas that it has yet to replace.
 func CheckSecretOf(v View, s *model.Service, name string) (string, error) {
-	project := ProjectOfChecks(v, s.InstanceID)
-	key := state.SecretKey(project, name)
+	key := state.SecretKey(state.ProjectOfService(v, s), name)
 	whole := v.Unrestricted()
 	for _, mount := range s.Runtime.SecretMounts() {
 		if value := SecretValues.Get(whole, mount.ID); value != nil && value.Secret == key {

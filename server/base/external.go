@@ -10,10 +10,10 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// ExternalsNamed walks the external services that [main/]NAME[@ADDRESS[:PORT]] matches, without removed ones.
+// ExternalsNamed walks the external services that [PROJECT/]NAME[@ADDRESS[:PORT]] matches, without removed ones.
 func ExternalsNamed(v View, given string) iter.Seq[*model.Service] {
-	name, endpoint, _ := strings.Cut(strings.TrimPrefix(given, model.DefaultProject+"/"), "@")
-	return state.Where(candidatesAt(v, name, endpoint), func(s *model.Service) bool {
+	path, endpoint, _ := strings.Cut(given, "@")
+	return state.Where(v.WhereCalled(path, candidatesAt(v, state.BareName(path), endpoint)), func(s *model.Service) bool {
 		return s.External != nil && !s.Gone() && naming.SelectsEndpoint(endpoint, s.Address(), s.Port)
 	})
 }

@@ -47,6 +47,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if i.Ephemeral {
 		features = append(features, model.FeatureEphemeral)
 	}
+	if i.Project != "" { // a restored server would otherwise find it in the default project, which is open
+		features = append(features, model.FeatureInstanceRecords)
+	}
 	if i.Attach {
 		features = append(features, model.FeatureAttach)
 	}

@@ -8,6 +8,7 @@ type Format int64
 // The formats that all servers must have before the leader stores or sends something new.
 const (
 	FormatAttach              Format = 43 // also the records in assignments
+	FormatTeams               Format = 43 // plain objects in projects, and the selectors of alerts
 	FormatStandingMaintenance Format = 43
 )
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -167,7 +166,7 @@ func firstEvent(
 func (c *cloud) runPoolExample(t *testing.T) {
 	pool := c.inside("node", "../../../examples/javascript/runners.mjs", "--size", "2", "--lifetime", "5s",
 		"echo built", "exit 3", "exec sleep 1000", "echo tested")
-	pool.Env = append(os.Environ(), "MUSTER_KEY="+c.operatorKey())
+	pool.Env = append(os.Environ(), "MUSTER_KEY="+c.teamKey("pool"))
 	pool.Stderr = t.Output()
 
 	out, _ := pool.Output() // the exit code is checked
@@ -190,8 +189,4 @@ func (c *cloud) runPoolExample(t *testing.T) {
 	if !maps.Equal(got, want) || pool.ProcessState.ExitCode() != 1 {
 		t.Errorf("the pool has exited with %d after %q, want 1 after %q", pool.ProcessState.ExitCode(), got, want)
 	}
-}
-
-func (c *cloud) operatorKey() string {
-	return regexp.MustCompile(`muster_\S+`).FindString(c.muster("key", "create", "pool", "--role", "operator"))
 }

@@ -85,6 +85,7 @@ func (b *changeLog) verifyContinuity(l *serverRun) {
 func (b *changeLog) addLocked(row *model.Change) {
 	before := b.newest[row.ObjectID]
 	b.verifyStepLocked(row, before)
+	b.verifyTeamLocked(row)
 	if b.c.all {
 		b.c.note("change %d at %s: %s %s %s: %s",
 			row.Revision, row.At.Format(time.TimeOnly), row.Kind, row.ObjectID, row.Status, row.Reason)

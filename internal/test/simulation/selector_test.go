@@ -98,6 +98,7 @@ func (o *operator) terminateSeveral(ctx context.Context) {
 	for _, instance := range out.object {
 		o.c.note("%s: %s: %s is %s", o.name, what, instance.ID, instance.Status)
 		isSpared := instance.OwnerPath() != "" || instance.Protected && instance.Status != model.Terminated
+		isSpared = isSpared || in.Selector != nil && instance.Project != "" // a team's
 		lacksConsent := in.Selector != nil && !instance.Ephemeral && in.Acknowledge == nil
 		if isSpared || lacksConsent || !instance.Labels.Matches(in.Selector) {
 			o.c.fault("%s: %s has terminated %s", what, encoded(in), encoded(instance))

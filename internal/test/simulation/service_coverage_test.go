@@ -13,7 +13,7 @@ import (
 type coverageOracle struct {
 	maintenances map[model.MaintenanceID]*model.Maintenance
 	services     map[model.ServiceID]*model.Service // also those whose records are gone
-	nodes        map[model.InstanceID]model.NodeUID
+	instances    map[model.InstanceID]*model.Instance
 	isForgotten  map[model.ServiceID]bool
 	covering     map[model.ServiceID]map[model.MaintenanceID]bool
 	endedFor     map[model.ServiceID]bool // a request may have ended a maintenance for it, or for its predecessor
@@ -22,7 +22,7 @@ type coverageOracle struct {
 func (o *coverageOracle) read(row *model.Change) {
 	switch {
 	case row.Kind == model.KindInstance:
-		o.nodes[row.Instance.ID] = row.Instance.NodeUID
+		o.instances[row.Instance.ID] = row.Instance
 	case row.Kind == model.KindService:
 		if o.services[row.Service.ID] == nil {
 			o.succeed(row.Service)
@@ -52,7 +52,7 @@ func (o *coverageOracle) succeed(s *model.Service) {
 	o.covering[s.ID] = map[model.MaintenanceID]bool{}
 	for id, old := range o.services {
 		isSame := s.External != nil && old.Name == s.Name && old.Address() == s.Address() && old.Port == s.Port
-		if isSame && old.Gone() && !o.isForgotten[id] {
+		if isSame && o.projectOf(old) == o.projectOf(s) && old.Gone() && !o.isForgotten[id] {
 			maps.Copy(o.covering[s.ID], o.covering[id])
 			clear(o.covering[id])
 			o.endedFor[s.ID] = o.endedFor[s.ID] || o.endedFor[id]
@@ -60,10 +60,19 @@ func (o *coverageOracle) succeed(s *model.Service) {
 	}
 }
 
+func (o *coverageOracle) projectOf(s *model.Service) string {
+	if s.External != nil {
+		return s.External.Project
+	}
+	return o.instances[s.InstanceID].Project
+}
+
 func (o *coverageOracle) matches(m *model.Maintenance, s *model.Service) bool {
 	absent := []model.ServiceStatus{model.ServiceRemoving, model.ServiceRemoved, model.ServiceUnknown}
 	switch {
 	case s.Replica != nil, s.IsPlaceholder(), o.isForgotten[s.ID], slices.Contains(absent, s.Status):
+		return false
+	case m.Scope.Project != "" && m.Scope.Project != o.projectOf(s):
 		return false
 	case m.Target.ServiceID != nil:
 		return *m.Target.ServiceID == s.ID
@@ -72,7 +81,7 @@ func (o *coverageOracle) matches(m *model.Maintenance, s *model.Service) bool {
 	case s.External != nil:
 		return s.External.NodeUID == m.Target.NodeUID
 	}
-	return o.nodes[s.InstanceID] == m.Target.NodeUID
+	return o.instances[s.InstanceID].NodeUID == m.Target.NodeUID
 }
 
 // verifyCoverage checks that a service is covered exactly by the present maintenances that have matched it or its
@@ -81,7 +90,7 @@ func (c *cluster) verifyCoverage() {
 	o := coverageOracle{
 		maintenances: map[model.MaintenanceID]*model.Maintenance{},
 		services:     map[model.ServiceID]*model.Service{},
-		nodes:        map[model.InstanceID]model.NodeUID{},
+		instances:    map[model.InstanceID]*model.Instance{},
 		isForgotten:  map[model.ServiceID]bool{},
 		covering:     map[model.ServiceID]map[model.MaintenanceID]bool{},
 		endedFor:     map[model.ServiceID]bool{},

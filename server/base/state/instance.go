@@ -71,6 +71,7 @@ func instanceIndexes() []*tableIndex {
 		index(byLifetime, func(i *model.Instance) *model.Instance { return i }, expiryKey),
 		index(bySettling, func(i *model.Instance) *model.Instance { return i }, settlingKey),
 		index(byUnfit, unfitKey, optional),
+		index(byProject, plainProjectKey, optional),
 		labelIndex(instanceLabels),
 	}
 }
@@ -114,13 +115,30 @@ func SettledInstances(v View, now time.Time) (settled []*model.Instance) {
 
 func unfitKey(i *model.Instance) string {
 	if i.Ephemeral && i.Status == model.Pending && i.ReasonCode() != model.BecauseQueued {
-		return byUnfit
+		return i.ProjectName()
 	}
 	return ""
 }
 
 // UnfitInstances walks the ephemeral instances in the queue that no node could take even after the others have ended.
-func UnfitInstances(v View) iter.Seq[*model.Instance] { return v.seen(tableInstance.all(v, byUnfit)) }
+// It yields up to a number of those of each project at once.
+func UnfitInstances(v View, most int) iter.Seq[[]*model.Instance] {
+	return func(yield func([]*model.Instance) bool) {
+		for from := "\x01"; ; {
+			var ofProject []*model.Instance
+			for i := range v.seen(tableInstance.from(v, byUnfit, from)) {
+				if len(ofProject) == most || len(ofProject) > 0 && i.ProjectName() != ofProject[0].ProjectName() {
+					break
+				}
+				ofProject = append(ofProject, i)
+			}
+			if len(ofProject) == 0 || !yield(ofProject) {
+				return
+			}
+			from = ofProject[0].ProjectName() + "\x01"
+		}
+	}
+}
 
 const byUnconfined = "unconfined"
 

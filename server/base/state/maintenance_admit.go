@@ -39,7 +39,7 @@ func (b *Batch) coverageAfterEntering(s *model.Service, entered []*model.Mainten
 // that one service get the new id as their target.
 func (b *Batch) takeOverMaintenances(heir candidate, actor model.Actor) (begun []*model.Maintenance) {
 	v, s := b.View, heir.service
-	all := slices.Collect(Where(maintenancesWith(v, awaiting.Is(IdentityOf(s))), func(m *model.Maintenance) bool {
+	all := slices.Collect(Where(maintenancesWith(v, awaiting.Is(IdentityOf(v, s))), func(m *model.Maintenance) bool {
 		return isLeaving(v, v.Service(*m.Target.ServiceID))
 	}))
 	if previous := Predecessor(v, s); previous != nil {

@@ -3,6 +3,8 @@ package state
 import (
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -46,6 +48,8 @@ func (c candidate) isInScopeOf(v View, m *model.Maintenance) bool {
 		return false
 	case m.ByRegistrar:
 		return RegistrarOf(c.service) == m.Target.Registrar
+	case m.Scope.Project != "":
+		return StoredProjectOf(v, c.service) == m.Scope.Project
 	case len(m.Scope.Nodes) == 0:
 		return true
 	}
@@ -53,32 +57,42 @@ func (c candidate) isInScopeOf(v View, m *model.Maintenance) bool {
 }
 
 // beginsToMatch returns the standing maintenances of nodes and selectors that match a service now, and did not before.
-func beginsToMatch(v View, before, now candidate) (found []*model.Maintenance) {
+func beginsToMatch(v View, before, now candidate) []*model.Maintenance {
 	isUnchanged := before.service != nil && now.service != nil &&
 		before.node == now.node && maps.Equal(before.service.Labels, now.service.Labels)
 	if now.service == nil || isUnchanged {
 		return nil
 	}
-	search := func(key string) {
-		for m := range maintenancesWith(v, admitting.Is(key)) {
-			if now.matches(v, m) && !before.matches(v, m) {
-				found = append(found, m)
-			}
-		}
-	}
+	var indexed []*model.Maintenance
 	if now.node != "" {
-		search(string(now.node))
+		indexed = slices.Collect(maintenancesWith(v, admitting.Is(string(now.node))))
 	}
-	for name, value := range now.service.Labels {
-		search(labelKey(name, value))
+	indexed = appendSelecting(indexed, v, admitting, quotedLabels(now.service.Labels))
+	return slices.DeleteFunc(indexed, func(m *model.Maintenance) bool { return !now.matches(v, m) || before.matches(v, m) })
+}
+
+// appendSelecting appends the maintenances whose tags continue a prefix with some of the sorted labels. It follows a
+// label only if a selector does, so that many selectors with one common label cost no more than one.
+func appendSelecting(found []*model.Maintenance, v View, prefix Tag, labels []string) []*model.Maintenance {
+	for k, label := range labels {
+		tag := prefix.Is(label)
+		for range taggedMaintenances(v, tag, tag) {
+			found = appendSelecting(slices.AppendSeq(found, maintenancesWith(v, tag)), v, tag, labels[k+1:])
+			break
+		}
 	}
 	return found
 }
 
-// admissionKey returns the node or one label that all services of a target have.
+// admissionKey returns the node of a target, or its sorted labels.
 func admissionKey(target model.MaintenanceTarget) string {
-	if target.Selector == nil {
-		return string(target.NodeUID)
+	return string(target.NodeUID) + strings.Join(quotedLabels(target.Selector), "")
+}
+
+func quotedLabels(labels model.Map) []string {
+	all := keysOfLabels(labels)
+	for k := range all {
+		all[k] = strconv.Quote(all[k])
 	}
-	return slices.Min(keysOfLabels(target.Selector))
+	return all
 }

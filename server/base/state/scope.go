@@ -74,10 +74,15 @@ func (s Scope) SeesInstance(v View, i *model.Instance) bool {
 
 // seesExternal reports whether the scope has the project or the node of an external service.
 func (s Scope) seesExternal(v View, service *model.Service) bool {
-	if s.All() || s.Project() != "" {
-		return s.SeesProject(model.DefaultProject)
+	switch {
+	case s.All():
+		return true
+	case s.Project() == "":
+		return s.SeesNode(v.NodeByUID(service.External.NodeUID))
+	case service.Gone() && service.CreatedAt.Before(s.lastHandover(v).At):
+		return false
 	}
-	return s.SeesNode(v.NodeByUID(service.External.NodeUID))
+	return s.Project() == ProjectOfService(v, service)
 }
 
 // SeesChange reports whether the changed object is in the scope. Internal changes are in no scope. A key with a
@@ -89,7 +94,7 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 	case s.All():
 		return true
 	case c.Service != nil && c.Service.External != nil:
-		return s.seesExternal(v, c.Service)
+		return !s.precedesHandover(v, c) && s.seesExternal(v, c.Service)
 	case s.Project() != "":
 		return !s.precedesHandover(v, c) && s.asOfChange(v, c).projectHasChange(v, c)
 	}

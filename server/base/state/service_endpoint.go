@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"path"
 	"strconv"
 
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -14,8 +15,12 @@ const byEndpoint = "endpoint"
 
 func endpointKey(name, address, port string) string { return name + "@" + address + " " + port }
 
-// IdentityOf returns what ifMissing compares to find a service again, such as db@10.0.0.7:5432.
-func IdentityOf(s *model.Service) string {
+// IdentityOf returns what ifMissing compares to find a service again, such as shop/db@10.0.0.7:5432.
+func IdentityOf(v View, s *model.Service) string {
+	return path.Join(StoredProjectOf(v, s), identityInProject(s))
+}
+
+func identityInProject(s *model.Service) string {
 	switch {
 	case s.External != nil:
 		return s.Name + "@" + naming.Endpoint(s.Address(), s.Port)
@@ -27,7 +32,7 @@ func IdentityOf(s *model.Service) string {
 	return s.Name + " deployed in " + string(s.InstanceID)
 }
 
-func predecessorKey(s *model.Service) string { return "previous " + IdentityOf(s) }
+func predecessorKey(s *model.Service) string { return "previous " + identityInProject(s) }
 
 func endpointKeys(s *model.Service) (keys []string) {
 	if hasBequest := s.Maintenance != nil || s.Gone() && s.RemoveAfter > 0; hasBequest {
@@ -49,7 +54,7 @@ func ExternalServicesAt(v View, name, address, port string) iter.Seq[*model.Serv
 // a maintenance. It returns nil if there is none, and ignores the scope.
 func Predecessor(v View, s *model.Service) (newest *model.Service) {
 	for other := range tableService.all(v, byEndpoint, predecessorKey(s)) {
-		if isLeaving(v, other) {
+		if isLeaving(v, other) && StoredProjectOf(v, other) == StoredProjectOf(v, s) {
 			newest = other
 		}
 	}

@@ -25,6 +25,9 @@ func serviceTraits(s *model.Service) (traits []string) {
 	}
 	isCritical := func(r model.CheckResult) bool { return r.Status == model.CheckCritical }
 	add(s.External != nil, externalService)
+	if s.External != nil && s.External.Project != "" {
+		add(true, projectTrait+s.External.Project)
+	}
 	add(s.RemoveAfter > 0 && slices.ContainsFunc(s.CheckResults, isCritical), failingLease)
 	add(IsSilent(s), silentService)
 	add(IsSilent(s) && IsInDoubt(s), doubtedService)

@@ -146,7 +146,7 @@ func chosenMounts(existing *model.Instance, input *model.LaunchInstanceInput) []
 			return false
 		}
 		isRemounted := input.RootVolume != "" && !selectedBy(input.RemoveVolumes...)(mount)
-		return isRemounted || mount.Name == model.ImageVolume(existing.Name, mount.Path)
+		return isRemounted || mount.Name == model.ImageVolume(existing.ImageVolumeOwner(), mount.Path)
 	})
 }
 

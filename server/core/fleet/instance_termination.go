@@ -54,11 +54,15 @@ func (r *Area) terminateSelection(
 	ctx context.Context, v View, w *Writes, input model.TerminateInstancesInput,
 ) (plan *model.InstancePlan, terminated []*model.Instance, err error) {
 	v.Scope = state.ScopeOf(ctx)
+	project, err := base.RequestedProject(ctx, input.Project)
+	if err != nil {
+		return nil, nil, err
+	}
 	plan = &model.InstancePlan{}
 	if input.Selector != nil {
-		plan.Instances = selectToTerminate(v, input.Selector)
+		plan.Instances = selectToTerminate(v, project, input.Selector)
 		plan.Warnings = lastingInstanceRisks(plan.Instances)
-	} else if plan.Instances, err = findStandalone(v, input.IDs); err != nil {
+	} else if plan.Instances, err = findStandalone(v, project, input.IDs); err != nil {
 		return nil, nil, err
 	}
 	if err := admitTermination(v, plan.Instances...); err != nil {
@@ -76,10 +80,10 @@ func (r *Area) terminateSelection(
 }
 
 // findStandalone returns the instances with some ids or names, each instance once. CONFLICT: one has an owner.
-func findStandalone(v View, ids []model.InstanceID) (found []*model.Instance, err error) {
+func findStandalone(v View, project string, ids []model.InstanceID) (found []*model.Instance, err error) {
 	isListed := map[model.InstanceID]bool{}
 	for _, id := range ids {
-		instance, err := base.ResolveInstance(v, id)
+		instance, err := base.ResolveInstance(v, base.InProject(project, id))
 		if err != nil {
 			return nil, err
 		}
@@ -94,16 +98,18 @@ func findStandalone(v View, ids []model.InstanceID) (found []*model.Instance, er
 	return found, nil
 }
 
-// selectToTerminate returns the instances that have the labels of a selector. It leaves out those that belong to an
-// owner, are protected, are not adopted, or are already being terminated.
-func selectToTerminate(v View, selector model.Map) []*model.Instance {
+// selectToTerminate returns the instances of a stored project that have the labels of a selector. It leaves out those
+// that belong to an owner, are protected, are not adopted, or are already being terminated.
+func selectToTerminate(v View, project string, selector model.Map) []*model.Instance {
 	selected := []*model.Instance{}
 	for instance := range state.InstancesWithLabels(v, selector) {
 		isEnding := instance.Status == model.Terminating || instance.Status == model.Terminated
 		if isEnding || instance.Protected || instance.Status == model.Unknown || checkStandalone(v, instance) != nil {
 			continue
 		}
-		selected = append(selected, instance)
+		if instance.Project == project {
+			selected = append(selected, instance)
+		}
 	}
 	return selected
 }

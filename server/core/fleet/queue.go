@@ -40,7 +40,7 @@ func (r *Area) enqueue(
 			instance.PinnedNode = later.UID
 		}
 	}
-	if waiting := base.Count(v.InstancesIn(model.Pending)); waiting >= r.Opts.MaxPending {
+	if waiting := base.Count(v.Unrestricted().InstancesIn(model.Pending)); waiting >= r.Opts.MaxPending {
 		return base.LimitError("max-pending",
 			"%d instances already wait for a node: add nodes, or terminate some of these instances", waiting)
 	}

@@ -68,14 +68,14 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 }
 
 func hasLivingService(v View, name string) bool {
-	return slices.ContainsFunc(slices.Collect(v.ServicesNamed(name)), func(s *model.Service) bool { return !s.Gone() })
+	return slices.ContainsFunc(slices.Collect(v.ServicesCalled(name)), func(s *model.Service) bool { return !s.Gone() })
 }
 
 // fleetNamed returns the services that share a name. It returns nil if the name also means something else: a replica,
 // or an instance that has none of these services.
 func fleetNamed(v View, name string) (fleet []*model.Service) {
 	hasMember := map[model.InstanceID]bool{}
-	for service := range v.ServicesNamed(name) {
+	for service := range v.ServicesCalled(name) {
 		if service.Gone() {
 			continue
 		}
@@ -85,7 +85,7 @@ func fleetNamed(v View, name string) (fleet []*model.Service) {
 		fleet = append(fleet, service)
 		hasMember[service.InstanceID] = true
 	}
-	for instance := range v.InstancesNamed(name) {
+	for instance := range v.InstancesCalled(name) {
 		if instance.Desired != model.WantTerminated && instance.Status != model.Terminated && !hasMember[instance.ID] {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fixture"
 )
 
@@ -131,4 +132,29 @@ func TestRestore_FindsAnEphemeralInstanceWithItsLifetime(t *testing.T) {
 		found[instance.Machine] = instance
 	}
 	fixture.Equal(t, "reason of the finished one", model.BecauseLifetimeExpired, found[finished.Machine].ReasonCode())
+}
+
+// An instance that was launched after the backup is found in its project, and that is closed again.
+func TestRestore_FindsAnInstanceInItsProject(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	registration := firstRegistration("a")
+	registration.Features = append(model.Features(), model.FeatureFilter, model.FeatureForwarding)
+	agent := &lastingAgent{fixture.AgentMemory{Node: joinNode(t, server, registration).Node}}
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
+	server = fixture.Open(t, setup)
+	registration.UID = &agent.Node.UID
+	joinNode(t, server, registration)
+	launched := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Project: "shop"})
+	agent.fetch(t, server)
+	server.Stop()
+
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	agent.reportWhatRuns(t, server)
+
+	fixture.Equal(t, "its project", "shop", unknownInstancesByMachine(server)[launched.Machine].Project)
+	fixture.Equal(t, "the project is closed", true, state.Projects.Get(server.View(), "shop").Closed)
 }

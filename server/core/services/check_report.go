@@ -145,7 +145,8 @@ func (r *Area) findReportableService(ctx context.Context, idOrName string) (*mod
 		return own, nil
 	}
 	service, err := r.FindService(state.Everything, idOrName)
-	if service != nil && state.RegistrarOf(service) != "" { // another key owns it
+	isOfOtherKey := service != nil && (state.RegistrarOf(service) != "" || state.StoredProjectOf(r.View(), service) != "")
+	if isOfOtherKey {
 		return nil, nil
 	}
 	name := idOrName

@@ -4,6 +4,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // existingDeployment returns the service that a deployment with ifMissing returns in place of a new one, or nil.
@@ -12,7 +13,9 @@ func existingDeployment(v View, input *model.DeployServiceInput) (*model.Service
 		return nil, nil
 	}
 	if input.InstanceID == nil {
-		return existingService(v, input.Name, func(service *model.Service) bool { return service.OwnsInstance })
+		return existingService(v, input.Name, func(service *model.Service) bool {
+			return service.OwnsInstance && state.StoredProjectOf(v, service) == input.Project
+		})
 	}
 	id, err := base.ResolveInstanceID(v, *input.InstanceID)
 	if err != nil {

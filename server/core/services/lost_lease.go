@@ -96,8 +96,8 @@ func (r *Area) FindListedService(scope state.Scope, idOrName string) (*model.Ser
 	if service, err := r.FindService(scope, idOrName); service != nil || err != nil {
 		return service, err
 	}
-	name, endpoint, hasEndpoint := strings.Cut(strings.TrimPrefix(idOrName, model.DefaultProject+"/"), "@")
-	for service := range r.ViewOf(scope).ServicesNamed(name) {
+	name, endpoint, hasEndpoint := strings.Cut(idOrName, "@")
+	for service := range r.ViewOf(scope).ServicesCalled(name) {
 		isAtEndpoint := service.External != nil && naming.SelectsEndpoint(endpoint, service.Address(), service.Port)
 		if service.LeftOutage && (isAtEndpoint || !hasEndpoint) {
 			return service, nil
@@ -114,10 +114,10 @@ func findLostLease(ctx context.Context, v View, given model.ServiceID) (*model.S
 	if lease := v.Service(given); lease != nil && lease.LeftOutage {
 		return lease, nil
 	}
-	principal, name := model.PrincipalOf(ctx), strings.TrimPrefix(string(given), model.DefaultProject+"/")
+	principal := model.PrincipalOf(ctx)
 	var found *model.Service
 	var lost, live []naming.Candidate
-	for service := range v.ServicesNamed(name) {
+	for service := range v.ServicesCalled(string(given)) {
 		switch {
 		case principal.Role == model.Registrar && state.RegistrarOf(service) != principal.Key:
 		case service.LeftOutage:
@@ -173,6 +173,8 @@ func requireRightToDismiss(ctx context.Context, lease *model.Service) error {
 		return refuseRegistrar(principal, "change only the services that it has registered")
 	case lease.External != nil:
 		return requireRoleForExternal(ctx)
+	case principal.Role == model.Deployer: // it has found the lease in its project
+		return nil
 	}
 	return principal.Check(model.ForOperator)
 }

@@ -52,10 +52,12 @@ func servicesToEnd(
 	case principal.Role == model.Registrar && maintenance.Target.Registrar != principal.Key:
 		return nil, refuseRegistrar(principal, "end only a maintenance that it has set")
 	case len(own) > 0, controls(ctx, maintenance):
-	case coversVisibleService(v, maintenance):
-		return nil, requireRoleForExternal(ctx)
-	default:
+	case !coversVisibleService(v, maintenance):
 		return nil, notFound
+	case principal.Role == model.Deployer:
+		return nil, principal.BeyondProject("end the maintenance %s, which an OPERATOR has set", in.ID)
+	default:
+		return nil, requireRoleForExternal(ctx)
 	}
 	if in.ServiceIDs == nil {
 		return own, nil

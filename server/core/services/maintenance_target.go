@@ -74,7 +74,7 @@ func findNamedTargets(
 		service, err := findForMaintenance(ctx, v, name)
 		if err == nil {
 			matched, err = append(matched, service), checkVersion(service, in.IfVersion)
-			wanted.Target.ServiceID, wanted.Target.Identity = new(service.ID), state.IdentityOf(service)
+			wanted.Target.ServiceID, wanted.Target.Identity = new(service.ID), state.IdentityOf(v, service)
 		} else if awaiting := findAwaiting(ctx, v, name); awaiting != nil && in.End {
 			wanted.Target, err = awaiting.Target, nil
 		}
@@ -95,7 +95,7 @@ func findAwaiting(ctx context.Context, v View, name model.ServiceID) (found *mod
 		if m.Target.ServiceID == nil || !controls(ctx, m) || len(matchingServices(v, m)) > 0 {
 			continue
 		}
-		rest, hasName := strings.CutPrefix(m.Target.Identity, string(name))
+		rest, hasName := strings.CutPrefix(m.Target.Identity, string(base.InProject(v.Scope.Project(), name)))
 		isNamed := hasName && (rest == "" || strings.ContainsAny(rest[:1], "@: "))
 		if !isNamed && *m.Target.ServiceID != name {
 			continue
@@ -167,6 +167,9 @@ func coveredToChange(
 		if principal.Role == model.Registrar {
 			return state.RegistrarOf(service) == principal.Key
 		}
+		if scope.Project() != "" { // it changes only the maintenances of its project
+			return false
+		}
 		return scope.All() || service.External == nil && scope.SeesInstance(v, v.AnyInstance(service.InstanceID))
 	}
 	for service := range state.CoveredServices(v.Unrestricted(), maintenance.ID, "") {
@@ -192,6 +195,8 @@ func findForMaintenance(ctx context.Context, v View, id model.ServiceID) (*model
 			"replicas have no maintenance: move them off their node with muster node drain")
 	case err != nil:
 		return nil, err
+	case v.Scope.Project() != "" && state.StoredProjectOf(v, s) == "":
+		return nil, model.PrincipalOf(ctx).BeyondProject("set the maintenance of %s, which is in an app or a job", s.ID)
 	case s.Status == model.ServiceUnknown:
 		return nil, fleet.NotAdoptedError(s)
 	case s.Status == model.ServiceRemoving:

@@ -69,14 +69,19 @@ func (r *Area) removeEach(v View, w *Writes, services []*model.Service) []*model
 // planRemoval selects the services of a removal, runs its checks, and finds its risks.
 func planRemoval(ctx context.Context, v View, input model.RemoveServicesInput) (*model.ServicePlan, error) {
 	v.Scope = state.ScopeOf(ctx)
+	project, err := base.RequestedProject(ctx, input.Project)
+	if err != nil {
+		return nil, err
+	}
 	services, err := findEach(input.IDs, func(id model.ServiceID) (*model.Service, error) {
-		return findToRemove(ctx, v, id)
+		return findToRemove(ctx, v, base.InProject(project, id))
 	})
 	if err != nil {
 		return nil, err
 	}
 	if input.Selector != nil {
 		services = append(selectToChange(ctx, v, input.Selector), selectLostLeases(ctx, v, input.Selector)...)
+		services = slices.DeleteFunc(services, func(s *model.Service) bool { return state.StoredProjectOf(v, s) != project })
 	}
 	var leaving []*model.Service
 	risks := []model.Warning{}

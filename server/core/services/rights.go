@@ -26,7 +26,7 @@ func requireRoleForExternal(ctx context.Context) error {
 	switch principal := model.PrincipalOf(ctx); principal.Role {
 	case model.Registrar:
 		return nil
-	case model.NodeAgent, model.Deployer:
+	case model.NodeAgent:
 		return principal.Check(model.ForOperator)
 	}
 	return base.RequireAllNodes(ctx)
@@ -120,21 +120,12 @@ func hasTemplate(entry model.RegistrationSpec) bool {
 
 func sendsSecret(checks ...model.Check) bool { return len(model.SecretsOfChecks(checks...)) > 0 }
 
-// admitCheckSecrets refuses the secrets of checks in an instance if they are missing, or the caller may not name them.
-// The instance is empty if it is new.
-func admitCheckSecrets(ctx context.Context, v View, instance model.InstanceID, checks []model.Check) error {
-	if !sendsSecret(checks...) {
-		return nil
-	}
-	if model.PrincipalOf(ctx).Role == model.NodeAgent || !state.ScopeOf(ctx).All() {
+// admitCheckSecrets refuses the secrets of checks in an instance of a project if they are missing, or the caller may not
+// name them.
+func admitCheckSecrets(ctx context.Context, v View, project string, checks []model.Check) error {
+	isLimitedToNodes := model.PrincipalOf(ctx).Role == model.NodeAgent || !state.ScopeOf(ctx).SeesOwners()
+	if isLimitedToNodes && sendsSecret(checks...) {
 		return model.Errorf(model.Forbidden, "a key that is limited to some nodes cannot use named secrets")
 	}
-	if instance == "" {
-		return base.RequireCheckSecrets(v, model.DefaultProject, checks)
-	}
-	id, err := base.ResolveInstanceID(v, instance)
-	if err != nil {
-		return err
-	}
-	return base.RequireCheckSecrets(v, base.ProjectOfChecks(v, id), checks)
+	return base.RequireCheckSecrets(v, project, checks)
 }

@@ -41,7 +41,7 @@ func (e Explainer) describeUnserved(service *model.Service) string {
 
 // LostLease explains the expired lease with a service name whose outage lasts, or returns nil.
 func (e Explainer) LostLease(name string) *model.Why {
-	for service := range e.View.ServicesNamed(name) {
+	for service := range e.View.ServicesCalled(name) {
 		if feedname.IsLostLease(e.View, service) {
 			return e.Service(service)
 		}

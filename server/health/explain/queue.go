@@ -14,27 +14,26 @@ const mostCountedJobs = 50
 
 func isQueuedJob(i *model.Instance) bool { return i.Ephemeral && i.Status == model.Pending }
 
-// judgeQueue returns one problem for all ephemeral instances that no node can take. A pool queues hundreds of them,
-// which all wait for the same reason.
-func (e Explainer) judgeQueue() []*Finding {
-	var unfit []*model.Instance
-	for i := range state.UnfitInstances(e.View) {
-		if unfit = append(unfit, i); len(unfit) > mostCountedJobs {
-			break
+// judgeQueue returns one problem for all ephemeral instances of a project that no node can take. A pool queues hundreds
+// of them, which all wait for the same reason.
+func (e Explainer) judgeQueue() (found []*Finding) {
+	for unfit := range state.UnfitInstances(e.View, mostCountedJobs+1) {
+		f := &Finding{
+			Key:       ConditionSubject(problemcode.QueueBlocked),
+			Code:      problemcode.QueueBlocked,
+			Kind:      model.KindCluster,
+			SubjectID: problemcode.QueueBlocked,
+			Severity:  model.SeverityWarning,
+			Summary:   "no node can take some ephemeral instances in the queue",
+			Explain:   func() *model.Why { return e.blockedQueue(unfit) },
 		}
+		if project := unfit[0].Project; project != "" {
+			f.Key, f.Kind = KeyOf("project/"+project, f.Code), model.KindProject
+			f.SubjectID, f.Name, f.Project = state.Projects.ID(project), project, project
+		}
+		found = append(found, f)
 	}
-	if len(unfit) == 0 {
-		return nil
-	}
-	return []*Finding{{
-		Key:       ConditionSubject(problemcode.QueueBlocked),
-		Code:      problemcode.QueueBlocked,
-		Kind:      model.KindCluster,
-		SubjectID: problemcode.QueueBlocked,
-		Severity:  model.SeverityWarning,
-		Summary:   "no node can take some ephemeral instances in the queue",
-		Explain:   func() *model.Why { return e.blockedQueue(unfit) },
-	}}
+	return found
 }
 
 // blockedQueue explains the queue by its oldest instance that no node can take.

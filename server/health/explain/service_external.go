@@ -32,7 +32,7 @@ func (e Explainer) judgeExternal(s *model.Service) (found []*Finding, unsettled 
 // externalFinding returns the part of a finding that other services get from their instance.
 func externalFinding(s *model.Service, severity model.Severity) *Finding {
 	return &Finding{
-		Project:  model.DefaultProject,
+		Project:  cmp.Or(s.External.Project, model.DefaultProject),
 		Node:     s.External.NodeUID,
 		Severity: severity,
 		trace: func(t Tracer, f *Finding) {

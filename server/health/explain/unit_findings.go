@@ -147,7 +147,7 @@ func (e Explainer) instanceFinding(i *model.Instance, severity model.Severity) *
 		Kind:      model.KindInstance,
 		SubjectID: string(i.ID),
 		Name:      i.Name,
-		Project:   ProjectOfPath(i.OwnerPath()),
+		Project:   projectOfFinding(i),
 		Node:      cmp.Or(i.NodeUID, i.PinnedNode),
 		Instance:  i.ID,
 		Severity:  severity,
@@ -168,6 +168,11 @@ func (e Explainer) serviceFinding(s *model.Service, i *model.Instance, severity 
 	f.Kind, f.SubjectID, f.Name = model.KindService, string(s.ID), s.Name
 	f.Explain = func() *model.Why { return e.Service(s) }
 	return f
+}
+
+// projectOfFinding is empty for a launched instance of the default project.
+func projectOfFinding(i *model.Instance) string {
+	return cmp.Or(i.Project, ProjectOfPath(i.OwnerPath()))
 }
 
 // ProjectOfPath returns the project of [PROJECT/]NAME, or "" for an empty path.

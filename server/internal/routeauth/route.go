@@ -49,7 +49,8 @@ func (r Route) check(p model.Principal) error {
 	}
 	switch r.Pattern {
 	case "PUT /images/{name}", "PUT /mounted-files", "GET /forward/{instance}",
-		"GET /exec/{instance}", "GET /exec/services/{service}", "GET /exec/volumes/{volume}":
+		"GET /exec/{instance}", "GET /exec/attach/{instance}",
+		"GET /exec/services/{service}", "GET /exec/volumes/{volume}":
 		return nil
 	case "PUT /uploads/{name}":
 		if p.Scope.HasGrant(string(grant.DeployURL)) {

@@ -10,9 +10,10 @@ import (
 )
 
 // Announce queues a message that has no all-clear for each target, in the commit of the event that it reports.
-// Silences apply. It fills in the ids, the cluster and the time, and leaves out the outputs of programs.
+// Selectors and silences apply. It fills in the ids, the cluster and the time, and leaves out the outputs of programs.
 func Announce(v View, w *Writes, m notify.Message, outputs []string, now time.Time) error {
-	if isSilenced(v, m.Subject, now) {
+	about := subjectNamed(v, m.Subject)
+	if isSilenced(v, about, now) {
 		return nil
 	}
 	m = withoutOlderOutput(withoutOutput(m, outputs))
@@ -21,7 +22,7 @@ func Announce(v View, w *Writes, m notify.Message, outputs []string, now time.Ti
 	m.At = now
 	for _, t := range withoutHeartbeats(allTargets(v)) {
 		// Half of a queue stays free for problems.
-		if hasSilence(v, "target/"+t.Name, now) || base.Count(storedKeys(v, t)) >= maxWaiting/2 {
+		if !t.selects(about) || hasSilence(v, "target/"+t.Name, now) || base.Count(storedKeys(v, t)) >= maxWaiting/2 {
 			continue
 		}
 		m.ID = newID()

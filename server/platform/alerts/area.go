@@ -25,7 +25,7 @@ const (
 	targets  = state.Kind[target](model.KindAlertTarget)              // by name
 	records  = state.Kind[record](model.KindAlert)                    // by the key of the finding
 	messages = state.Kind[queued](model.KindAlertMessage)             // by the target's uid and a number
-	silences = state.Kind[model.AlertSilence](model.KindAlertSilence) // by subject
+	silences = state.Kind[model.AlertSilence](model.KindAlertSilence) // by keyOf
 )
 
 const (

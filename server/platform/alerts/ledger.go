@@ -40,6 +40,9 @@ type notice struct {
 	At       time.Time      `json:"at"`
 	// Occurrence is that of the finding.
 	Occurrence int `json:"occurrence,omitempty"`
+	// Subject and Summary are those of the message, if that has left out a cause in another project.
+	Subject string `json:"subject,omitempty"`
+	Summary string `json:"summary,omitempty"`
 }
 
 func (r *record) isOpen() bool { return r != nil && !r.Closed }

@@ -20,7 +20,7 @@ func (r *Area) List(ctx context.Context) *model.Alerting {
 	for _, t := range allTargets(v) {
 		out.Targets = append(out.Targets, r.describeTarget(v, t))
 	}
-	isHidden := func(a *model.Alert) bool { return !v.Scope.SeesSubject(a.Subject) }
+	isHidden := func(a *model.Alert) bool { return !v.Scope.SeesSubject(v, a.Subject) }
 	open := slices.DeleteFunc(slices.Clone(base.ValueOrZero(r.open.Load())), isHidden)
 	if len(allTargets(r.core.View())) > 0 {
 		out.AlertCount = len(open)
@@ -48,6 +48,8 @@ func (r *Area) describeTarget(v View, t *target) *model.AlertTarget {
 		Service:        t.Service,
 		After:          t.After,
 		HeartbeatEvery: t.HeartbeatEvery,
+		Project:        t.Project,
+		Labels:         base.OrEmpty(t.Labels),
 		Waiting:        base.Count(storedKeys(v, t)),
 		DeliveredAt:    deliveredAt,
 		Problem:        describeProblems(r.links[t.UID]),

@@ -33,21 +33,6 @@ func newMessage(v View, kind, key string, o *record, now time.Time) notify.Messa
 	}
 }
 
-// labelsOfSubject returns the labels of the node, instance, service or app in the key of a problem, or nil.
-func labelsOfSubject(v View, key string) (labels model.Map) {
-	switch kind, name, _ := strings.Cut(explain.SubjectOf(key), "/"); kind {
-	case "node":
-		labels = base.ValueOrZero(v.ListedNode(name)).Labels
-	case "app":
-		labels = base.ValueOrZero(v.OwnerAt(name)).Labels
-	case "instance":
-		labels, _ = state.LabelsOf(v, model.KindInstance, name)
-	case "service":
-		labels, _ = state.LabelsOf(v, model.KindService, name)
-	}
-	return labels
-}
-
 // summaryOf prefers the sentence of why, unless that is the same for several problems of the subject.
 func summaryOf(f *explain.Finding, why *model.Why) string {
 	if f.Key != explain.SubjectOf(f.Key) {
@@ -66,10 +51,10 @@ func (r *round) affected(key string) (all []string) {
 	return slices.Compact(all)
 }
 
-func (r *round) problemMessage(key string, o *record, why *model.Why) notify.Message {
+func (r *round) problemMessage(key string, o *record, why *model.Why, effects []string) notify.Message {
 	m := newMessage(r.view, notify.Problem, key, o, r.now)
 	m.Because = slices.Clone(why.Because)
-	if effects := r.affected(key); len(effects) > 0 {
+	if len(effects) > 0 {
 		m.Affected = effects[:min(len(effects), model.MaxPage)]
 		m.Because = append(m.Because, "it also affects "+base.JoinFirst(effects, ", "))
 	}
@@ -95,6 +80,15 @@ func describeRepetition(count int) string {
 		return ordinal + " time in ten minutes"
 	}
 	return fmt.Sprintf("%d times in ten minutes", count)
+}
+
+// limitToTold keeps an all-clear from naming a cause that the message about the problem has left out.
+func limitToTold(m notify.Message, told notice) notify.Message {
+	if told.Subject != "" {
+		m.Subject, m.Code, m.Labels, m.Because, m.Removed = told.Subject, "", nil, nil, false
+		m.Summary = "this is over: " + told.Summary
+	}
+	return m
 }
 
 func (r *round) allClear(key string, o *record) notify.Message {

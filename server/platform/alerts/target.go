@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxTargets  = 16
+	maxTargets  = 64
 	maxURLBytes = 4096
 )
 
@@ -30,6 +30,8 @@ type target struct {
 	Service        string        `json:"service"`
 	After          time.Duration `json:"after"`
 	HeartbeatEvery time.Duration `json:"heartbeatEvery,omitempty"`
+	Project        string        `json:"project,omitempty"` // in lower case
+	Labels         model.Map     `json:"labels,omitempty"`
 }
 
 func (t *target) isHeartbeat() bool { return t.HeartbeatEvery > 0 }
@@ -85,7 +87,10 @@ func findTarget(v View, name string) (*target, error) {
 // checkInput returns the scheme of a valid input.
 func (r *Area) checkInput(in model.AddAlertTargetInput) (string, error) {
 	err := cmp.Or(checkName(in.Name), model.CheckText("url", in.URL, maxURLBytes),
-		model.CheckAlertAfter("after", in.After))
+		model.CheckAlertAfter("after", in.After), model.CheckMap("labels", in.Labels), model.CheckAcknowledge(in.Acknowledge))
+	if project := base.ValueOrZero(in.Project); project != "" {
+		err = cmp.Or(err, model.CheckProjectName("project", model.ProjectName(project)))
+	}
 	if err != nil {
 		return "", err
 	}
@@ -109,6 +114,10 @@ func mergeInput(v View, in model.AddAlertTargetInput, scheme string) (*target, e
 	t.Service = scheme
 	t.After = *cmp.Or(in.After, &t.After)
 	t.HeartbeatEvery = *cmp.Or(in.HeartbeatEvery, &t.HeartbeatEvery)
+	t.Project = model.ProjectName(*cmp.Or(in.Project, &t.Project))
+	if in.Labels != nil {
+		t.Labels = in.Labels.Clone()
+	}
 	switch {
 	case before == nil && len(allTargets(v)) >= maxTargets:
 		return nil, model.Errorf(model.Limit, "a cluster has at most %d targets: remove one", maxTargets)
@@ -121,6 +130,8 @@ func mergeInput(v View, in model.AddAlertTargetInput, scheme string) (*target, e
 		return nil, model.InvalidField("url", "a heartbeat needs an http or https URL")
 	case t.isHeartbeat() && in.After != nil:
 		return nil, model.InvalidField("after", "a heartbeat target gets no alerts; omit it")
+	case t.isHeartbeat() && !t.isDefault():
+		return nil, model.InvalidField("heartbeatEvery", "a heartbeat target gets no alerts; omit its project and labels")
 	}
 	return t, nil
 }
@@ -137,6 +148,10 @@ func (r *Area) AddTarget(ctx context.Context, in model.AddAlertTargetInput) (*mo
 		if t, err = mergeInput(v, in, scheme); err != nil {
 			return err
 		}
+		if err := r.core.RequireFormat(base.FormatTeams, "the selector of a target"); err != nil && !t.isDefault() {
+			return err
+		}
+		requireRouting(v, w, in.Acknowledge, append(targetsExcept(v, t.Name), t))
 		address := notify.Address{URL: in.URL}
 		if notify.IsHTTP(scheme) {
 			address.SigningKey = t.address(v).SigningKey
@@ -156,9 +171,21 @@ func (r *Area) AddTarget(ctx context.Context, in model.AddAlertTargetInput) (*mo
 	return &model.AddAlertTargetPayload{Target: described, SigningKey: newKey, Revision: revision}, nil
 }
 
+func targetsExcept(v View, name string) []*target {
+	return slices.DeleteFunc(allTargets(v), func(t *target) bool { return t.Name == name })
+}
+
+// requireRouting refuses a change that leaves only targets with selectors, unless the caller has accepted that.
+func requireRouting(v View, w *Writes, acknowledge []string, after []*target) {
+	risks := unroutedRisks(allTargets(v), after)
+	base.RequireConsent(w, acknowledge, func() []model.Warning { return risks })
+}
+
 // RemoveTarget deletes a target with its waiting messages, and counts these.
-func (r *Area) RemoveTarget(ctx context.Context, name string) (discarded int, revision int64, err error) {
-	if err := base.RequireAllNodes(ctx); err != nil {
+func (r *Area) RemoveTarget(
+	ctx context.Context, name string, acknowledge ...string,
+) (discarded int, revision int64, err error) {
+	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckAcknowledge(acknowledge)); err != nil {
 		return 0, 0, err
 	}
 	var waiting []string
@@ -167,6 +194,7 @@ func (r *Area) RemoveTarget(ctx context.Context, name string) (discarded int, re
 		if err != nil {
 			return err
 		}
+		requireRouting(v, w, acknowledge, targetsExcept(v, name))
 		targets.Delete(v, w, name, "removed")
 		silences.Delete(v, w, "target/"+name, "its target was removed")
 		waiting = slices.Collect(storedKeys(v, t))

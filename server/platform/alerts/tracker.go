@@ -66,6 +66,8 @@ type round struct {
 	now     time.Time
 	effects map[string][]string // the keys of problems, by that of their first cause
 	waiting map[*target]int
+	// effectSubjects has the results of unmutedEffects.
+	effectSubjects map[string][]subject
 	// continued has the conditions that go on as a more specific problem, and so get no all-clear yet.
 	continued map[string]bool
 }
@@ -107,6 +109,8 @@ func (t *tracker) applySurvey(v View, found explain.Findings, to []*target, now 
 		now:       now,
 		waiting:   map[*target]int{},
 		continued: map[string]bool{},
+
+		effectSubjects: map[string][]subject{},
 	}
 	for _, target := range to {
 		reachedNobody := func(key string) bool { return len(messages.Get(v, key).Reached) == 0 }
@@ -211,7 +215,9 @@ func (r *round) severityOf(key string) model.Severity {
 
 // reportProblem queues a message for each target for which it is due.
 func (r *round) reportProblem(key string, e *episode) {
-	due := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return !r.isDue(key, e, t) })
+	due := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool {
+		return !r.isDue(key, e, t) || r.routeTo(t, key).isEmpty()
+	})
 	if len(due) == 0 || r.isMuted(key) {
 		return
 	}
@@ -225,11 +231,21 @@ func (r *round) reportProblem(key string, e *episode) {
 	why := r.Problems[key].Explain()
 	o.Severity = r.severityOf(key)
 	o.Code = r.Problems[key].Code
-	o.Labels = labelsOfSubject(r.view, key)
+	cause := r.subjectOf(key)
+	o.Labels = cause.labels
 	o.Summary = model.Printable(cutOutput(summaryOf(r.Problems[key], why), why.Outputs), model.MaxReasonBytes)
 	for _, t := range due {
-		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}
-		r.queueMessage(t, r.problemMessage(key, o, why))
+		affected := r.routeTo(t, key).affected
+		m := r.problemMessage(key, o, why, affected)
+		if t.Project != "" && t.Project != cause.project {
+			m = forProject(m, t.Project, cause, affected)
+		}
+		told := notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}
+		if m.Subject != cause.name {
+			told.Subject, told.Summary = m.Subject, m.Summary
+		}
+		o.Told[t.UID] = told
+		r.queueMessage(t, m)
 		r.waiting[t]++
 		e.told[t.UID] = true
 	}
@@ -270,10 +286,9 @@ func (r *round) isDue(key string, e *episode, t *target) bool {
 
 func (r *round) isMuted(key string) bool {
 	f := base.ValueOrZero(r.Problems[key])
-	if f.Settings.Alerts != nil && !*f.Settings.Alerts || f.Owner != "" && isSilenced(r.view, f.Owner, r.now) {
-		return true
-	}
-	return isSilenced(r.view, explain.SubjectOf(key), r.now)
+	isTurnedOff := f.Settings.Alerts != nil && !*f.Settings.Alerts
+	isOwnerSilenced := f.Owner != "" && isSilenced(r.view, subjectNamed(r.view, f.Owner), r.now)
+	return isTurnedOff || isOwnerSilenced || isSilenced(r.view, subjectNamed(r.view, explain.SubjectOf(key)), r.now)
 }
 
 // updateRecord closes a record whose problem is over, and deletes it when it can no longer show a flap.
@@ -292,7 +307,7 @@ func (r *round) updateRecord(key string) {
 		m := r.allClear(key, o)
 		for _, t := range r.targets {
 			if o.awaitsAllClear(t) {
-				r.queueMessage(t, m)
+				r.queueMessage(t, limitToTold(m, o.Told[t.UID]))
 			}
 		}
 		r.backdateEffects(key)

@@ -21,7 +21,7 @@ type FormerProject struct {
 // Leftovers lists what a removed project has left behind. A new project with the same name would inherit it.
 // A further kind also belongs in holderOfName and releaseName of package copies.
 type Leftovers struct {
-	Keys, Variables, Secrets, Jobs, Images, Volumes, Silences, Allowances, Settings bool
+	Keys, Variables, Secrets, Jobs, Images, Volumes, Silences, Allowances, Settings, PlainObjects bool
 }
 
 func formerProjectKey(name string) string { return "former-project/" + name }
@@ -74,6 +74,12 @@ func (o FormerProject) findLeftovers(v View, name string, now time.Time) (left L
 	for _, j := range Jobs.From(own, "") {
 		left.Jobs = left.Jobs || !j.CreatedAt.After(o.RemovedAt)
 	}
+	for i := range state.PlainInstancesIn(v, name) {
+		left.PlainObjects = left.PlainObjects || !i.CreatedAt.After(o.RemovedAt)
+	}
+	for s := range state.ExternalServicesIn(v, name) {
+		left.PlainObjects = left.PlainObjects || !s.CreatedAt.After(o.RemovedAt)
+	}
 	for i := range v.Images() {
 		left.Images = left.Images || own.Scope.OwnsName(i.Name) && i.Revision <= o.Revision
 	}
@@ -115,6 +121,8 @@ func (l Leftovers) Describe(project string) string {
 	add(l.Variables, "variables", "project env list "+project)
 	add(l.Secrets, "secrets", "secret list")
 	add(l.Jobs, "jobs", "job list")
+	add(l.PlainObjects, "instances or services",
+		"instance list --project "+project+", muster service list --project "+project)
 	add(l.Images, "images", "image list")
 	add(l.Volumes, "volumes or backups", "volume list, muster volume list-backups")
 	add(l.Silences, "silences", "alert list")

@@ -37,7 +37,22 @@ func purposeText(t *model.AlertTarget) string {
 	if t.HeartbeatEvery > 0 {
 		return "a heartbeat every " + output.FormatDuration(t.HeartbeatEvery)
 	}
-	return "alerts after " + output.FormatDuration(t.After)
+	text := "alerts"
+	if t.Project != "" {
+		text += " of " + t.Project
+	}
+	return withLabels(text, t.Labels) + " after " + output.FormatDuration(t.After)
+}
+
+func withLabels(text string, labels model.Map) string {
+	if len(labels) == 0 {
+		return text
+	}
+	return text + " with " + output.FormatPairs(labels)
+}
+
+func describeSilenced(s *model.AlertSilence) string {
+	return withLabels(cmp.Or(s.Subject, everything), s.Labels)
 }
 
 func printTargets(cli *kit.CLI, w io.Writer, targets []*model.AlertTarget) {
@@ -89,7 +104,7 @@ func printSilences(cli *kit.CLI, w io.Writer, silences []*model.AlertSilence) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1}}
 	t.AddRow("SILENCED", "UNTIL", "REASON")
 	for _, s := range silences {
-		t.AddRow(cmp.Or(s.Subject, everything), output.FormatTime(s.Until), s.Reason)
+		t.AddRow(describeSilenced(s), output.FormatTime(s.Until), s.Reason)
 	}
 	_, _ = fmt.Fprintln(w)
 	t.Print(w)

@@ -1,7 +1,6 @@
 package alert
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,6 +29,7 @@ func silenceCommand(cli *kit.CLI) *cobra.Command {
 	var duration time.Duration
 	var reason string
 	var end bool
+	var labels map[string]string
 	c := &cobra.Command{
 		Use:         "silence [NAME]",
 		Short:       "Hold back alerts for some time",
@@ -38,7 +38,7 @@ func silenceCommand(cli *kit.CLI) *cobra.Command {
 		Args:        cobra.ArbitraryArgs,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			in := model.SilenceAlertsInput{Subject: strings.Join(args, ""), Duration: duration, Reason: reason}
+			in := model.SilenceAlertsInput{Subject: strings.Join(args, ""), Labels: labels, Duration: duration, Reason: reason}
 			switch {
 			case len(args) > 1 || slices.Contains(args, ""):
 				return exit.UsageError("%s takes one name, or none for everything; the time goes after --for",
@@ -53,6 +53,7 @@ func silenceCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().DurationVar(&duration, "for", time.Hour, "length of the silence, up to 720h")
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` that muster alert list shows")
+	c.Flags().StringToStringVar(&labels, "label", nil, "silence only what has the label `KEY=VALUE`; may be repeated")
 	c.Flags().BoolVar(&end, "end", false, "end the silence")
 	return c
 }
@@ -71,6 +72,6 @@ func setSilence(ctx context.Context, cli *kit.CLI, in model.SilenceAlertsInput) 
 		outcome = "has ended"
 	}
 	return cli.PrintResult(s, func(w io.Writer) {
-		_, _ = fmt.Fprintln(w, "the silence of", output.OneLine(cmp.Or(s.Subject, everything)), outcome)
+		_, _ = fmt.Fprintln(w, "the silence of", output.OneLine(describeSilenced(s)), outcome)
 	})
 }

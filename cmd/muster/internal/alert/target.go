@@ -35,6 +35,7 @@ For Teams, paste the URL of the workflow.`
 
 const addExample = `  muster alert add phone ntfy://ntfy.example.org/cluster
   muster alert add mail - < url.txt
+  muster alert add shop-team ntfy://ntfy.example.org/shop --project shop
   muster alert add monitor https://monitor.example.org/ping/4f1c --heartbeat 1m`
 
 // Command returns `muster alert`.
@@ -48,6 +49,8 @@ func Command(cli *kit.CLI) *cobra.Command {
 func addCommand(cli *kit.CLI) *cobra.Command {
 	var after, heartbeat time.Duration
 	var replace bool
+	var project string
+	var labels map[string]string
 	c := &cobra.Command{
 		Use:         "add NAME URL",
 		Short:       "Add a target for alerts or heartbeats",
@@ -56,7 +59,10 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(2, "a name and a URL"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			in := model.AddAlertTargetInput{Name: args[0], URL: args[1], Replace: replace}
+			in := model.AddAlertTargetInput{Name: args[0], URL: args[1], Replace: replace, Labels: labels}
+			if c.Flags().Changed("project") {
+				in.Project = &project
+			}
 			if c.Flags().Changed("after") {
 				in.After = new(after)
 			}
@@ -68,6 +74,9 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().DurationVar(&after, "after", model.DefaultAlertAfter, "time for which a problem must last")
 	c.Flags().DurationVar(&heartbeat, "heartbeat", 0, "request the URL at this interval, and send it no alerts")
+	c.Flags().StringVar(&project, "project", "", "send only the alerts that concern this `PROJECT`; '': all")
+	c.Flags().StringToStringVar(&labels, "label", nil,
+		"send only the alerts that concern something with the label `KEY=VALUE`; may be repeated")
 	c.Flags().BoolVar(&replace, "replace", false, "change the target of that name, and keep its waiting messages")
 	return c
 }

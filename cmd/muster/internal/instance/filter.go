@@ -25,6 +25,7 @@ func newFilterFlags() *kit.FilterFlags[model.InstanceFilter] {
 				Add: func(f *filter, v string) { size := model.InstanceType(v); f.Type = &size },
 			},
 			{Key: "name", Flag: "only instances with this `NAME`", Add: func(f *filter, v string) { f.Name = &v }},
+			{Key: "project", Flag: "only instances of this `PROJECT`", Add: func(f *filter, v string) { f.Project = &v }},
 			kit.SeverityCriterion(func(f *filter) *[]model.Severity { return &f.Severity }),
 		},
 		Label: func(f *filter, labels model.Map) { f.Labels = labels },

@@ -135,8 +135,9 @@ func instanceListing(cli *kit.CLI) kit.Listing[client.Instance, model.InstanceFi
 // addInstance adds a row for an instance; note is appended to its status.
 func addInstance(t *output.Table, i *client.Instance, note string) {
 	t.AddRow(
-		string(i.ID), i.Name, string(i.Status)+note, string(i.Type), output.NodeOf(i), i.Addr,
-		i.BaseImage, phrase.Ago(time.Now(), i.CreatedAt), cmp.Or(output.Trouble(i.Severity, i.Reason), i.StatusReason),
+		string(i.ID), kit.QualifiedName(i.Project, i.Name), string(i.Status)+note, string(i.Type), output.NodeOf(i),
+		i.Addr, i.BaseImage, phrase.Ago(time.Now(), i.CreatedAt),
+		cmp.Or(output.Trouble(i.Severity, i.Reason), i.StatusReason),
 	)
 	t.ShowSeverity(i.Severity, 2)
 }
@@ -160,9 +161,10 @@ func instanceShowCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func printInstance(cli *kit.CLI, w io.Writer, i *client.Instance) {
-	shown := []string{"id", string(i.ID), "name", i.Name, "status", string(i.Status), "reason", i.StatusReason}
+	shown := []string{"id", string(i.ID), "name", i.Name, "project", i.Project}
 	shown = append(
 		shown,
+		"status", string(i.Status), "reason", i.StatusReason,
 		"problem", output.Trouble(i.Severity, i.Reason),
 		"desired", string(i.Desired), "node", output.NodeOf(i), "address", i.Addr,
 		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),

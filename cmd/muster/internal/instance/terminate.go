@@ -26,9 +26,10 @@ and the risks.`
 
 // termination has the flags of `instance terminate`.
 type termination struct {
-	labels map[string]string
-	plan   bool
-	wait   kit.WaitFlags
+	labels  map[string]string
+	project kit.ProjectFlag
+	plan    bool
+	wait    kit.WaitFlags
 }
 
 func terminateCommand(cli *kit.CLI) *cobra.Command {
@@ -41,14 +42,14 @@ func terminateCommand(cli *kit.CLI) *cobra.Command {
 		Example: "  muster instance terminate box --wait\n  muster instance terminate --label pool=ci --plan",
 		Args:    checkTerminateArgs,
 		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
-			input := model.TerminateInstancesInput{Selector: flags.labels}
+			input := model.TerminateInstancesInput{Selector: flags.labels, Project: string(flags.project)}
 			for _, name := range args {
 				input.IDs = append(input.IDs, model.InstanceID(name))
 			}
 			switch {
 			case flags.plan:
 				return printTerminationPlan(c.Context(), cli, api, input)
-			case len(input.IDs) == 1:
+			case len(input.IDs) == 1 && input.Project == "":
 				return flags.terminateOne(c.Context(), cli, api, input.IDs[0])
 			}
 			return flags.terminateSeveral(c.Context(), cli, api, input)
@@ -57,6 +58,7 @@ func terminateCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringToStringVar(&flags.labels, "label", nil,
 		"select the instances with the label `KEY=VALUE`, instead of naming them; may be repeated")
 	c.Flags().BoolVar(&flags.plan, "plan", false, "print the instances and the risks, and change nothing")
+	flags.project.Declare(c.Flags(), "the instances")
 	flags.wait.Declare(c.Flags())
 	return c
 }

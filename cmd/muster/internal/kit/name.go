@@ -37,12 +37,8 @@ func ResolveName(ctx context.Context, api *client.Client, given string) (string,
 		return "", err // the other codes also come from a server without apps, and for a key that sees none
 	}
 	if inProject {
-		s, err := api.Service(ctx, model.ServiceID(given))
-		if err == nil {
-			return string(s.ID), nil
-		}
-		if model.CodeOf(err) != model.NotFound {
-			return "", err
+		if id, _, err := askServerFor(ctx, api, given); id != "" || err != nil {
+			return id, err
 		}
 	}
 	meaning := lookUpName(ctx, api, given)
@@ -71,6 +67,7 @@ func findServiceOrInstance(
 		return "", hasExternal, err
 	}
 	var choice naming.Choice
+	isInOtherProjects := false // only the server knows which of those a bare name means for this key
 	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &given}) {
 		if err != nil {
 			return "", hasExternal, err
@@ -80,6 +77,10 @@ func findServiceOrInstance(
 			continue
 		}
 		if s.Status == model.ServiceRemoved { // an expired lease
+			continue
+		}
+		if s.Replica == nil && IsOutsideOfMain(s.Project) {
+			isInOtherProjects = true
 			continue
 		}
 		if s.RegisteredByNode { // a node must not attract the commands for an app
@@ -97,6 +98,10 @@ func findServiceOrInstance(
 		if err != nil {
 			return "", hasExternal, err
 		}
+		if IsOutsideOfMain(i.Project) {
+			isInOtherProjects = true
+			continue
+		}
 		if !choice.Add(naming.Instance(i.ID, i.Status, model.NodeID(output.NodeOf(i)))) {
 			break
 		}
@@ -104,7 +109,35 @@ func findServiceOrInstance(
 	if id, err := choice.ID(given); id != given {
 		return id, hasExternal, err
 	}
-	return "", hasExternal, nil
+	if !isInOtherProjects {
+		return "", hasExternal, nil
+	}
+	id, isExternal, err := askServerFor(ctx, api, given)
+	if isExternal {
+		id = ""
+	}
+	return id, hasExternal, err
+}
+
+// askServerFor returns the id of the service or else the instance that the server finds by a name, or "".
+func askServerFor(ctx context.Context, api *client.Client, given string) (id string, isExternal bool, err error) {
+	s, err := api.Service(ctx, model.ServiceID(given))
+	if err == nil && s.Address == "" {
+		return string(s.ID), false, nil
+	}
+	if err != nil && model.CodeOf(err) != model.NotFound {
+		return "", false, err
+	}
+	i, err := api.Instance(ctx, model.InstanceID(given))
+	switch {
+	case err == nil:
+		return string(i.ID), false, nil
+	case model.CodeOf(err) != model.NotFound:
+		return "", false, err
+	case s != nil:
+		return string(s.ID), true, nil
+	}
+	return "", false, nil
 }
 
 func liveInstancesNamed(name string) *model.InstanceFilter {

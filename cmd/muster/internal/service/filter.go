@@ -28,6 +28,7 @@ func newFilterFlags() *kit.FilterFlags[model.ServiceFilter] {
 			Key: "node", Flag: "only services on this `NODE`, by id or uid",
 			Add: func(f *filter, v string) { f.NodeID = &v },
 		},
+		{Key: "project", Flag: "only services of this `PROJECT`", Add: func(f *filter, v string) { f.Project = &v }},
 		kit.SeverityCriterion(func(f *filter) *[]model.Severity { return &f.Severity }),
 	}, Label: func(f *filter, labels model.Map) { f.Labels = labels }}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/client"
@@ -120,6 +121,9 @@ func validateList(all []spec.Registration) error {
 		}
 		if err := input.Validate(); err != nil {
 			return model.Errorf(model.Invalid, "%s", explainItemError(one, err))
+		}
+		if !strings.EqualFold(input.Project, all[0].Input.Project) {
+			return exit.UsageError("%w", file.Errorf("", "it has another project than the first item; use a file for each"))
 		}
 		identity := identityOf(input.Name, cmp.Or(input.Address, input.NodeID), input.Port)
 		if !input.IsExternal() {

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -58,7 +59,28 @@ func readReplaced(
 		}
 		found[service.ID] = service
 	}
-	return found, nil
+	return found, keepProject(ctx, api, found, all[0].Input.Project)
+}
+
+// keepProject deletes the services that are not in the project of a registration, which may name none.
+func keepProject(ctx context.Context, api *client.Client, all map[model.ServiceID]*client.Service, project string) error {
+	isOutsideOfMain := func(s *client.Service) bool { return kit.IsOutsideOfMain(s.Project) && s.Address != "" }
+	if project == "" && !slices.ContainsFunc(slices.Collect(maps.Values(all)), isOutsideOfMain) {
+		return nil
+	}
+	if project == "" {
+		key, err := api.Whoami(ctx)
+		if err != nil {
+			return err
+		}
+		if project = model.DefaultProject; key != nil {
+			project = cmp.Or(key.Scope.Project, project)
+		}
+	}
+	maps.DeleteFunc(all, func(_ model.ServiceID, s *client.Service) bool {
+		return s.Address != "" && s.Project != model.ProjectName(project)
+	})
+	return nil
 }
 
 // noteChanges says which settings a registration has replaced. before is nil for a new service.
@@ -104,7 +126,7 @@ func noteName(
 	if service.Address == "" {
 		return
 	}
-	if count := len(externalsNamed(ctx, api, service.Name)); count > 1 {
+	if count := len(externalNamesakes(ctx, api, service)); count > 1 {
 		cli.Notify("%s now has %d addresses: see muster service list --name %[1]s", service.Name, count)
 	}
 }
@@ -115,13 +137,13 @@ func isOnlyMonitored(service *client.Service) bool {
 	return service.Port == 0 && len(service.Checks) > 0 && !slices.ContainsFunc(service.Checks, suggestsPort)
 }
 
-// externalsNamed returns the external services with a name. A REGISTRAR gets none.
-func externalsNamed(ctx context.Context, api *client.Client, name string) (found []*client.Service) {
-	for service, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &name}) {
+// externalNamesakes returns the external services with the project and the name of one. A REGISTRAR gets none.
+func externalNamesakes(ctx context.Context, api *client.Client, of *client.Service) (found []*client.Service) {
+	for service, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &of.Name}) {
 		if err != nil { // the registration has succeeded in any case
 			return nil
 		}
-		if service.Address != "" && service.Status != model.ServiceRemoved {
+		if service.Address != "" && service.Status != model.ServiceRemoved && service.Project == of.Project {
 			found = append(found, service)
 		}
 	}

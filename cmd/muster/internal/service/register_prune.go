@@ -22,7 +22,7 @@ import (
 // covers the first run of a check with the default timeout.
 const successorTime = 10 * time.Second
 
-// findUnlisted returns the external services that share a name with an applied item of a file, and that the file lacks.
+// findUnlisted returns the external services that share project and name with an item of a file, and that the file lacks.
 // A changed address or port leaves such a service behind. Services with other names may come from other files.
 func findUnlisted(
 	ctx context.Context, api *client.Client, all []spec.Registration, applied []*client.Service,
@@ -43,7 +43,7 @@ func findUnlisted(
 			return nil, err
 		}
 		isRegistered := other.Address != "" && other.Status != model.ServiceRemoved
-		if isRegistered && names[other.Name] && !listed[identityOfService(other)] {
+		if isRegistered && other.Project == applied[0].Project && names[other.Name] && !listed[identityOfService(other)] {
 			unlisted = append(unlisted, other)
 		}
 	}

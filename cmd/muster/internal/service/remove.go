@@ -16,8 +16,9 @@ import (
 // removal has the flags of `service remove`.
 type removal struct {
 	selection
-	wait kit.WaitFlags
-	yes  bool
+	project kit.ProjectFlag
+	wait    kit.WaitFlags
+	yes     bool
 }
 
 func serviceRemoveCommand(cli *kit.CLI) *cobra.Command {
@@ -30,13 +31,15 @@ func serviceRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Example: "  muster service remove db\n  muster service remove --label env=staging --plan",
 		Args:    r.checkArgs,
 		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
-			if len(args) == 1 && !r.plan {
+			if len(args) == 1 && !r.plan && r.project == "" {
 				return r.removeOne(c.Context(), cli, api, model.ServiceID(args[0]))
 			}
-			return r.removeSeveral(c.Context(), cli, api, model.RemoveServicesInput{IDs: serviceIDs(args), Selector: r.labels})
+			input := model.RemoveServicesInput{IDs: serviceIDs(args), Selector: r.labels, Project: string(r.project)}
+			return r.removeSeveral(c.Context(), cli, api, input)
 		}),
 	}
 	r.declare(c.Flags())
+	r.project.Declare(c.Flags(), "the services")
 	r.wait.Declare(c.Flags())
 	c.Flags().BoolVarP(&r.yes, "yes", "y", false, yesHelp)
 	return c

@@ -125,8 +125,8 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 // addService adds a row for a service; note is appended to its status.
 func addService(cli *kit.CLI, t *output.Table, s *client.Service, note string) {
 	t.AddRow(
-		string(s.ID), s.Name, string(s.Status)+note, healthText(s), string(s.InstanceID), describe.NodeOf(s),
-		describe.PublishedAddress(cli, s), describe.FeedState(s),
+		string(s.ID), kit.QualifiedName(s.Project, s.Name), string(s.Status)+note, healthText(s), string(s.InstanceID),
+		describe.NodeOf(s), describe.PublishedAddress(cli, s), describe.FeedState(s),
 		phrase.Ago(time.Now(), s.CreatedAt), cmp.Or(output.Trouble(s.Severity, s.Reason), listedServiceReason(s)),
 	)
 	t.ShowSeverity(s.Severity, 2, 3)
@@ -166,7 +166,7 @@ func serviceShowCommand(cli *kit.CLI) *cobra.Command {
 
 func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 	shown := []string{
-		"id", string(s.ID), "name", s.Name, "status", string(s.Status), "reason", s.StatusReason,
+		"id", string(s.ID), "name", s.Name, "project", s.Project, "status", string(s.Status), "reason", s.StatusReason,
 		"health", healthText(s), "maintenance", phrase.Maintenance(s.Maintenance),
 	}
 	shown = append(shown, spec.FormatServiceSettings(s)...)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -145,7 +146,7 @@ func (u *serviceUpdate) sendTo(
 // sendToExternal changes the closest match, because the port or the address may be what has changed in the file.
 func (u *serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
 	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
-		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
+		u.input.ID = model.ServiceID(kit.QualifiedName(u.file.Project, u.file.Name) + "@" + endpoint)
 		before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
 		if model.CodeOf(unread) == model.Unavailable {
 			return nil, unread
@@ -165,7 +166,11 @@ func (u *serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *c
 }
 
 func (u *serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) (*client.Service, error) {
-	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &u.file.Name, InstanceID: &u.file.InstanceID}) {
+	instance := u.file.InstanceID
+	if !naming.IsInstanceID(string(instance)) && !strings.Contains(string(instance), "/") {
+		instance = model.InstanceID(kit.QualifiedName(u.file.Project, string(instance)))
+	}
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &u.file.Name, InstanceID: &instance}) {
 		if err != nil {
 			return nil, err
 		}

@@ -31,7 +31,9 @@ func (o *InputOrigin) ExplainError(err error) error {
 	if !isPrefix || flag == "" {
 		return err
 	}
-	if flag == "NAME" && o.Flags.Lookup("name") != nil {
+	if e.Field == "project" && o.Flags.Lookup("project") != nil {
+		flag = "--project"
+	} else if flag == "NAME" && o.Flags.Lookup("name") != nil {
 		flag = "--name"
 	}
 	explained := *e

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
+	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
 )
@@ -20,6 +21,7 @@ type InstanceFlags struct {
 	CPU, Memory, Disk int // percent of one core, MiB, MiB
 	Volumes           []string
 	Labels, Selector  map[string]string
+	project           kit.ProjectFlag
 	queue             bool
 	entrypoint        string
 	Capabilities      []string
@@ -40,6 +42,7 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 			"of it; may be repeated")
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")
 	f.StringToStringVar(&n.Selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
+	n.project.Declare(f, "the instance")
 	f.StringVar(&n.Node, "node", "", "`NODE` to launch the instance on, by id or uid")
 	f.BoolVar(&n.queue, "queue", false, "if no node has capacity, wait for one instead of failing")
 	f.StringVar(&n.entrypoint, "entrypoint", "", "`PROGRAM` that replaces the image's entrypoint and command; '': none")
@@ -73,6 +76,7 @@ func (n *InstanceFlags) ApplyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput)
 	if len(n.Selector) > 0 {
 		in.NodeSelector = n.Selector
 	}
+	in.Project = cmp.Or(string(n.project), in.Project)
 	in.NodeID = cmp.Or(flagvalue.NilIfEmpty(n.Node), in.NodeID)
 	in.Labels = MergeMaps(in.Labels, n.Labels)
 	in.Capabilities = slices.Concat(in.Capabilities, n.Capabilities)
@@ -92,7 +96,7 @@ func (n *InstanceFlags) applyToService(f *pflag.FlagSet, in *model.DeployService
 	}
 	in.Image = cmp.Or(n.Image, in.Image)
 	in.CPULimit, in.MemLimitMB, in.DiskLimitMB = launch.CPULimit, launch.MemLimitMB, launch.DiskLimitMB
-	in.Volumes, in.Labels = launch.Volumes, launch.Labels
+	in.Project, in.Volumes, in.Labels = launch.Project, launch.Volumes, launch.Labels
 	in.Capabilities, in.Entrypoint = launch.Capabilities, n.EntrypointOr(f, in.Entrypoint)
 	in.NodeID, in.NodeSelector, in.Queue = launch.NodeID, launch.NodeSelector, launch.Queue
 	switch {

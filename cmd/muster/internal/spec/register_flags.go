@@ -8,11 +8,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
 
 // RegisterFlags are the flags of `service register` and `service update`.
 type RegisterFlags struct {
+	project kit.ProjectFlag
 	ExposeFlags
 	given              model.RegisterServiceInput // the values of the flags that serviceSettings declares
 	ifMissing, replace bool
@@ -22,6 +24,7 @@ type RegisterFlags struct {
 func (x *RegisterFlags) DeclareForRegister(f *pflag.FlagSet) {
 	x.declareShared(f)
 	x.Declare(f)
+	x.project.Declare(f, "the service")
 	f.BoolVar(&x.ifMissing, "if-missing", false, "succeed without a change if the service is already registered")
 	f.BoolVar(&x.replace, "replace", false,
 		"if the service is already registered, replace its settings; those that you omit return to their defaults")

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"io"
 	"slices"
 
@@ -107,6 +108,7 @@ func (x *RegisterFlags) applyFlags(f *pflag.FlagSet, in *model.RegisterServiceIn
 	if err := x.ApplyTo(f, &all); err != nil {
 		return err
 	}
+	in.Project = cmp.Or(string(x.project), in.Project)
 	in.InstanceID, in.RequestID = *all.InstanceID, all.RequestID
 	in.Port, in.Publish, in.Ports = all.Port, all.Publish, all.Runtime.Ports
 	in.Checks, in.RegisterWhenStable = all.Checks, all.RegisterWhenStable

@@ -52,6 +52,8 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 		former := hosts.Changed(c)
 		next := hosts.Get(after, former.Name+former.Path)
 		return next != nil && r.scope.SeesPath(next.AppName)
+	case c.Kind == model.KindMaintenance:
+		return r.followsOwnService(after, c)
 	case c.Kind == model.KindAlertSilence:
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}
@@ -81,10 +83,10 @@ func (r *review) checkChange(after View, c *model.Change) {
 	case c.Release != nil &&
 		!c.Release.SameReplicas(cmp.Or(appstate.ReleaseByID(r.before, c.Release.ID), &model.Release{})):
 		r.checkWorkload(after, ofRelease(appstate.App(after, c.Release.AppID), c.Release))
-	case c.Instance != nil && c.PreviousRevision == 0:
-		r.checkWorkload(after, ofInstance(after, c.Instance)...)
-	case c.Service != nil && c.Service.Desired == model.WantRunning && !c.Service.Gone():
-		r.checkWorkload(after, ofInstance(after, after.AnyInstance(c.Service.InstanceID))...)
+	case c.Instance != nil:
+		r.checkInstance(after, c.Instance)
+	case c.Service != nil:
+		r.checkService(after, c.Service)
 	case c.VolumeJob != nil && c.PreviousRevision == 0:
 		r.checkVolumeJob(after, c.VolumeJob)
 	case c.Kind == model.KindJob:
@@ -121,7 +123,7 @@ func (r *review) checkProject(after View, changed string) {
 	name := r.Scope.Project
 	was := state.Projects.Get(r.before, name)
 	if was == nil {
-		was = &model.Project{Closed: !r.hasApps(r.before)}
+		was = &model.Project{Closed: !r.hasApps(r.before) && !state.HasPlainObjects(r.before, name)}
 	}
 	is := cmp.Or(state.Projects.Get(after, name), &model.Project{})
 	if was.Closed && !is.Closed {

@@ -42,7 +42,7 @@ func (r copyReview) checkChange(c *model.Change) error {
 	case c.App != nil && c.App.Desired == model.WantRunning:
 		return r.checkApp(c.App)
 	case c.Instance != nil && isNew:
-		return r.checkWorkloads(appstate.CopyAt(v, c.Instance.AppPath), ofInstance(v, c.Instance)...)
+		return r.checkWorkloads(appstate.CopyAt(v, c.Instance.AppPath), Key{}.ofInstance(v, c.Instance)...)
 	case c.Service != nil && c.Service.Desired == model.WantRunning && !c.Service.Gone():
 		return r.checkService(c.Service)
 	case c.VolumeJob != nil && isNew && c.VolumeJob.Kind == model.BackupJob:

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/internal/protocol/grant"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/resources/appstate"
 )
@@ -36,6 +37,25 @@ func (k Key) imageUses(i *model.Image) []grant.Grant {
 		return k.loginUses(registry)
 	}
 	return []grant.Grant{grant.Image.With(i.Name)}
+}
+
+// requestedImageUses returns the grant that the image in a request needs, as far as that is known before a pull. A name
+// such as blog.web needs its grant even if there is no such image, so that the key doesn't learn what others have built.
+func (k Key) requestedImageUses(v View, name string) []grant.Grant {
+	if i := state.FindImage(v, name, k.DefaultRegistry); i != nil {
+		return k.imageUses(i)
+	}
+	if model.CheckName("image", name) == nil && base.HasDot(name) {
+		return k.imageUses(&model.Image{Name: name})
+	}
+	return nil
+}
+
+// CheckImage returns FORBIDDEN unless the key may launch the image with a name.
+func (k Key) CheckImage(v View, name string) error {
+	r := k.newReview(v)
+	r.require("its image", k.requestedImageUses(v, name)...)
+	return r.result()
 }
 
 func (k Key) loginUses(registry string) []grant.Grant {
@@ -84,8 +104,17 @@ func (r *review) checkImage(after View, i *model.Image) {
 
 func (r *review) checkImageUser(after View, i *model.Image, u state.User) {
 	use := grant.Image.With(i.Name)
-	switch own := r.scope.SeesPath(strings.TrimPrefix(u.Name(), state.JobPrefix)); {
-	case u.Kind != appstate.JobUser && u.Kind != appstate.AppUser:
+	own := r.scope.SeesPath(strings.TrimPrefix(u.Name(), state.JobPrefix))
+	// A plain instance that waits for a node gets the image that has the name by then.
+	isWaiting := u.Instance != nil && u.Instance.OwnerPath() == "" && u.Instance.Status == model.Pending &&
+		u.Instance.ImageDigest == ""
+	if isWaiting {
+		own = r.scope.SeesInstance(after, u.Instance)
+	}
+	switch {
+	case isWaiting && own:
+		r.checkWorkload(after, r.ofInstance(after, u.Instance)...)
+	case !isWaiting && u.Kind != appstate.JobUser && u.Kind != appstate.AppUser:
 	case !own && !r.Scope.HasGrant(use.String()):
 		r.addMissing("replacing an image that another project uses", use)
 	case own && u.Kind == appstate.JobUser:

@@ -43,7 +43,7 @@ type review struct {
 	Key
 	scope   state.Scope
 	before  View
-	held    func() []grant.Grant // by the key, or by its project
+	held    func() []grant.Grant // by its project
 	missing []grant.Grant
 	users   []string // that need what is missing
 	refusal error    // for what no grant permits
@@ -51,13 +51,7 @@ type review struct {
 
 func (k Key) newReview(before View) *review {
 	r := &review{Key: k, scope: state.ProjectScope(k.Scope).WithCopiesIn(before), before: before}
-	r.held = sync.OnceValue(func() []grant.Grant {
-		held := k.Holdings(before)
-		for _, text := range k.Scope.Grants {
-			held = append(held, grant.Of(text))
-		}
-		return held
-	})
+	r.held = sync.OnceValue(func() []grant.Grant { return k.Holdings(before) })
 	return r
 }
 
@@ -91,9 +85,15 @@ func (r *review) permits(use grant.Grant) bool {
 	case use.Kind == grant.Volume:
 		return r.scope.SeesVolume(r.before, use.Value)
 	case use.Kind == grant.Host && r.isContested(use.Value):
-		return slices.Contains(r.held(), use)
+		return r.hasGrant(func(g grant.Grant) bool { return g == use })
 	}
-	return slices.ContainsFunc(r.held(), func(g grant.Grant) bool { return g.Covers(use) })
+	return r.hasGrant(func(g grant.Grant) bool { return g.Covers(use) })
+}
+
+// hasGrant asks the key first, because the holdings of a project grow with its instances.
+func (r *review) hasGrant(fits func(grant.Grant) bool) bool {
+	isOfKey := slices.ContainsFunc(r.Scope.Grants, func(text string) bool { return fits(grant.Of(text)) })
+	return isOfKey || slices.ContainsFunc(r.held(), fits)
 }
 
 // result returns FORBIDDEN with the command that permits the request, or nil.
@@ -134,6 +134,9 @@ func (k Key) Holdings(v View) (all []grant.Grant) {
 	}
 	for _, j := range appstate.Jobs.From(own, "") {
 		all = append(all, k.sharedNames(k.ofJob(v, j))...)
+	}
+	for _, w := range k.plainWorkloads(v) {
+		all = append(all, k.sharedNames(w)...)
 	}
 	for _, h := range hosts.From(own, "") {
 		all = append(all, k.hostUses(h.Name+h.Path, h.ForwardAuth)...)

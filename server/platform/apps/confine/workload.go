@@ -18,6 +18,8 @@ type workload struct {
 	name  string
 	spec  model.DeployServiceInput
 	image *model.Image // nil: one of a node, or none if spec has none
+	// namedImage replaces image in the question whether the key may use it. The name of a pinned image can have moved on.
+	namedImage *model.Image
 	// isConfined reports that a user namespace or Instance.Confined keeps the image's SYS_ADMIN from the node.
 	isConfined bool
 }
@@ -47,22 +49,6 @@ func (k Key) ofJob(v View, j *appstate.Job) workload {
 		w.spec.Runtime.NamedSecrets = append(w.spec.Runtime.NamedSecrets, model.NamedSecret{Name: name})
 	}
 	return w
-}
-
-// ofInstance returns the instance, and each of its services.
-func ofInstance(v View, i *model.Instance) []workload {
-	w := workload{name: cmp.Or(i.AppPath, i.Name), image: imageOf(v, i), isConfined: i.Confined || i.UserNamespace}
-	w.spec.Image, w.spec.Volumes, w.spec.Capabilities = i.BaseImage, i.Volumes, i.AddedCapabilities
-	all := []workload{w}
-	for _, s := range v.ServicesOf(i.ID) {
-		if s.Gone() {
-			continue
-		}
-		spec := model.DeployServiceInput{DeployURL: s.DeployURL, Runtime: s.Runtime}
-		spec.Runtime.Ports = nil // those of its release, with the numbers that its node has chosen
-		all = append(all, workload{name: w.name, spec: spec})
-	}
-	return all
 }
 
 // imageOf returns the image that an instance is pinned to, or nil if that is unknown.
@@ -105,8 +91,8 @@ func (w workload) privileges() (uses []grant.Grant) {
 
 // sharedNames returns what a workload takes of the names that all projects share.
 func (k Key) sharedNames(w workload) (uses []grant.Grant) {
-	if w.image != nil {
-		uses = k.imageUses(w.image)
+	if image := cmp.Or(w.namedImage, w.image); image != nil {
+		uses = k.imageUses(image)
 	}
 	for _, name := range w.volumes() {
 		uses = append(uses, grant.Volume.With(name))
@@ -175,27 +161,33 @@ func (r *review) checkSecret(user, name string) {
 	}
 }
 
-// checkUsers requires the privileges of the project's apps and jobs that use a volume or a secret, because its content
+// checkUsers requires the privileges of all in the project that use a volume or a secret, because its content
 // can be their program or their configuration.
 func (r *review) checkUsers(v View, kind state.ResourceKind, name string) {
 	own := v
 	own.Scope = r.scope
 	for u := range state.UsersOf(own, kind, name) {
-		var w workload
+		var users []workload
 		switch {
 		case u.Kind == appstate.JobUser:
-			w = r.ofJob(v, appstate.UserOf(u).Job)
+			users = append(users, r.ofJob(v, appstate.UserOf(u).Job))
 		case u.Kind == appstate.AppUser:
-			w = ofRelease(appstate.UserOf(u).App, appstate.UserOf(u).Release)
+			users = append(users, ofRelease(appstate.UserOf(u).App, appstate.UserOf(u).Release))
+		case u.Instance != nil && u.Instance.Project != "":
+			users = r.ofInstance(v, u.Instance)
+		case u.Service != nil && u.Service.External == nil && state.StoredProjectOf(v, u.Service) != "":
+			users = r.ofInstance(v, v.AnyInstance(u.Service.InstanceID))
 		}
-		r.require(w.name+", which uses "+name, w.privileges()...)
+		for _, w := range users {
+			r.require(w.name+", which uses "+name, w.privileges()...)
+		}
 	}
 }
 
 // CheckInstance returns FORBIDDEN unless the key could have deployed an instance. A command in it has the same power.
 func (k Key) CheckInstance(v View, i *model.Instance) error {
 	r := k.newReview(v)
-	r.checkWorkload(v, ofInstance(v, i)...)
+	r.checkWorkload(v, k.ofInstance(v, i)...)
 	return r.result()
 }
 
@@ -237,9 +229,7 @@ func (k Key) CheckInput(v View, in *model.DeployAppInput) error {
 		}
 	}
 	if in.Image != nil {
-		if i := state.FindImage(v, *in.Image, k.DefaultRegistry); i != nil {
-			r.require(name, k.imageUses(i)...)
-		}
+		r.require(name, k.requestedImageUses(v, *in.Image)...)
 	}
 	return r.result()
 }

@@ -118,11 +118,16 @@ func (r *Area) changeSettings(
 	return r.core.MutateObject(ctx, func(v View, w *state.Writes) (*model.Project, error) {
 		before := SettingsOf(v, name)
 		p := new(*before)
-		switch err := edit(v, p); {
-		case err != nil, p.Closed == before.Closed && p.Isolated == before.Isolated && slices.Equal(p.Allowed, before.Allowed):
+		err := edit(v, p)
+		// A pool's instances come and go. Without the record, the next first one would close the project again.
+		isNeeded := p.Closed || p.Isolated || len(p.Allowed) > 0 || p.Applied != nil || state.HasPlainObjects(v, p.Name)
+		switch {
+		case err != nil:
 			return p, err
-		case !p.Closed && !p.Isolated && len(p.Allowed) == 0 && p.Applied == nil:
+		case !isNeeded:
 			base.Projects.Delete(v, w, p.Name, reason)
+			return p, nil
+		case p.Closed == before.Closed && p.Isolated == before.Isolated && slices.Equal(p.Allowed, before.Allowed):
 			return p, nil
 		}
 		return p, base.Projects.Put(w, p.Name, p, SealedOf(v, p.Name), reason)

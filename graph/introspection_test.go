@@ -34,7 +34,10 @@ func TestIntrospection_NamesTheRolesOfOperations(t *testing.T) {
 		wantRoles string // of the example
 	}{
 		{root: "queryType", example: "nodes", wantRoles: "VIEWER, OPERATOR, ADMIN, DEPLOYER for its project"},
-		{root: "mutationType", example: "registerService", wantRoles: "NODE, REGISTRAR, OPERATOR, ADMIN"},
+		{
+			root: "mutationType", example: "registerService",
+			wantRoles: "NODE, REGISTRAR, OPERATOR, ADMIN, DEPLOYER for its project",
+		},
 		{root: "subscriptionType", example: "agentRequests", wantRoles: "NODE, ADMIN"},
 	} {
 		t.Run(test.root, func(t *testing.T) {

@@ -39,6 +39,8 @@ func mutationsWithConsent() map[string]string {
 		"cancelOperation": `{id: "rollout/web", CONSENT}`,
 		"revokeAccessKey": `{id: "k-9", CONSENT}`,
 
+		"addAlertTarget":        `{name: "hook", url: "https://hook.example", CONSENT}`,
+		"removeAlertTarget":     `{name: "hook", CONSENT}`,
 		"applyProjectVariables": `{project: "shop", CONSENT}`,
 		"terminateInstances":    `{selector: {pool: "ci"}, CONSENT}`,
 	}

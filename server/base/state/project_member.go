@@ -100,8 +100,9 @@ func ProjectsWithPlainObjects(v View) (names []string) {
 
 // IsNewProject reports whether a name in lower case is that of no project yet. It ignores the scope.
 func IsNewProject(v View, name string) bool {
-	v = v.Unrestricted()
-	return name != model.DefaultProject && Projects.Get(v, name) == nil && !HasOwners(v, name) && !HasPlainObjects(v, name)
+	whole := v.Unrestricted()
+	isKnown := name == model.DefaultProject || Projects.Get(whole, name) != nil
+	return !isKnown && !HasOwners(whole, name) && !HasPlainObjects(whole, name)
 }
 
 // Placing returns the view in which to choose nodes, addresses and ports for the caller. Projects share those, so the

@@ -116,7 +116,7 @@ func TestIfMissing_ComparesEachSettingOfALaunch(t *testing.T) {
 func TestIfMissing_HasACaseForEachFieldOfALaunch(t *testing.T) {
 	t.Parallel()
 	withoutCase := strings.Fields("Name Queue QueueTimeout RequestID IfMissing Acknowledge RootVolume RemoveVolumes " +
-		"Attach")
+		"Attach Project")
 	for field := range reflect.TypeFor[launchInput]().Fields() {
 		isItsCase := func(c launchDifferenceCase) bool { return c.field == field.Name }
 		if !slices.ContainsFunc(launchDifferenceCases(), isItsCase) && !slices.Contains(withoutCase, field.Name) {

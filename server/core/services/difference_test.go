@@ -83,7 +83,7 @@ func TestIfMissing_ComparesEachSettingOfADeployment(t *testing.T) {
 	ensure(t, "plain", input{})
 	const noSettings = "InstanceID Name Queue RequestID IfMissing SkipImageCheck"
 	const asInALaunch = "NodeID NodeSelector CPULimit MemLimitMB DiskLimitMB Volumes Capabilities"
-	withCase := strings.Fields(noSettings + " " + asInALaunch)
+	withCase := strings.Fields(noSettings + " Project " + asInALaunch)
 	for _, test := range cases {
 		withCase = append(withCase, test.field)
 		t.Run(test.field, func(t *testing.T) {

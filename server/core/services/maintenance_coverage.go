@@ -28,14 +28,14 @@ func writeCoverage(w *Writes, service *model.Service, covered *model.Maintenance
 
 // matchingServices returns the services that a maintenance matches now, in order of their number.
 func matchingServices(v View, m *model.Maintenance) (all []*model.Service) {
-	v = v.Unrestricted()
+	whole := v.Unrestricted()
 	switch {
 	case m.Target.ServiceID != nil:
-		all = append(all, v.Service(*m.Target.ServiceID))
+		all = append(all, whole.Service(*m.Target.ServiceID))
 	case m.Target.Selector != nil:
-		all = slices.Collect(state.ServicesWithLabels(v, m.Target.Selector, ""))
+		all = slices.Collect(state.ServicesWithLabels(whole, m.Target.Selector, ""))
 	default:
-		all = servicesOn(v, m.Target.NodeUID)
+		all = servicesOn(whole, m.Target.NodeUID)
 	}
 	return slices.DeleteFunc(all, func(s *model.Service) bool { return !state.MatchesMaintenance(v, s, m) })
 }

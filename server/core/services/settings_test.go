@@ -81,7 +81,7 @@ func registrationSettings() []registrationSetting {
 func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 	t.Parallel()
 	// These fields identify the service or steer the request, and are no settings of the service.
-	notSettings := []string{"InstanceID", "Name", "RequestID", "IfMissing", "Replace"}
+	notSettings := []string{"Project", "InstanceID", "Name", "RequestID", "IfMissing", "Replace"}
 
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[model.RegisterServiceInput]()) {
 		isOfField := func(setting registrationSetting) bool { return setting.field == field.Name }

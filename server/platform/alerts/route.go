@@ -125,11 +125,11 @@ func (r *round) strandedBy(key string) (all []subject) {
 	return all
 }
 
-// forProject rewrites the message about a cause that is not in the project of a target. The explanation of a node or of the
-// cluster names the objects of all projects, and a cause in another project is none of the target's business.
-func forProject(m notify.Message, project string, cause subject, affected []string) notify.Message {
+// limitToEffects rewrites the message about a cause that a target has not selected. The explanation of a node or of the
+// cluster names the objects of all teams, and a cause in another project is none of the target's business.
+func limitToEffects(m notify.Message, project string, cause subject, affected []string) notify.Message {
 	m.Because, m.Remedies = []string{"it affects " + base.JoinFirst(affected, ", ")}, nil
-	if cause.project != "" {
+	if isInOtherProject := project != "" && cause.project != "" && cause.project != project; isInOtherProject {
 		m.Subject, m.Code, m.Labels, m.Because = affected[0], "", nil, nil
 		m.Summary = fmt.Sprintf("a problem outside of the project %s affects %s", project, base.JoinFirst(affected, ", "))
 	}

@@ -81,7 +81,7 @@ func TestAlerts_ReachTheTeamOfTheirSubject(t *testing.T) {
 
 		delete(a.Acts, "a0")
 		relabelled := model.DeployAppInput{Name: "a0", Project: "red"}
-		relabelled.Labels = labelsOf("blue")
+		relabelled.Labels = labelsOf("green")
 		fixture.NoError(a.T, fixture.ErrOf(a.Apps.DeployApp(fixture.Ctx, relabelled)))
 		a.WantAlerts(3*time.Minute, "resolved app/red/a0")
 		red.want("resolved app/red/a0")

@@ -235,10 +235,10 @@ func (r *round) reportProblem(key string, e *episode) {
 	o.Labels = cause.labels
 	o.Summary = model.Printable(cutOutput(summaryOf(r.Problems[key], why), why.Outputs), model.MaxReasonBytes)
 	for _, t := range due {
-		affected := r.routeTo(t, key).affected
-		m := r.problemMessage(key, o, why, affected)
-		if t.Project != "" && t.Project != cause.project {
-			m = forProject(m, t.Project, cause, affected)
+		route := r.routeTo(t, key)
+		m := r.problemMessage(key, o, why, route.affected)
+		if !route.isSelected {
+			m = limitToEffects(m, t.Project, cause, route.affected)
 		}
 		told := notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}
 		if m.Subject != cause.name {

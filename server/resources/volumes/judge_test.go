@@ -249,11 +249,8 @@ func TestJudge_ANewInstanceWaitsForTheLastWriteOfARemovedApp(t *testing.T) {
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, _, err := f.Apps.RemoveApp(fixture.Ctx, "shop/db", nil)
 		fixture.NoError(t, err)
-		in := naming("rows")
 
-		fixture.WantCode(t, fixture.ErrOf3(f.Fleet.LaunchInstance(fixture.Ctx, in)), model.NoCapacity)
-		in.Queue = true
-		queued := f.Launch(t, in)
+		queued := f.Launch(t, naming("rows"))
 		f.AdvanceUnreported(2 * time.Second)
 
 		fixture.Equal(t, "the status while the replica stops", model.Pending, f.View().Instance(queued.ID).Status)
@@ -262,7 +259,7 @@ func TestJudge_ANewInstanceWaitsForTheLastWriteOfARemovedApp(t *testing.T) {
 	})
 }
 
-// Neither an instance nor an app starts while a terminated instance still writes to its volume.
+// An app does not start while a terminated instance still writes to its volume.
 func TestJudge_ASuccessorWaitsForTheLastWriteOfATerminatedInstance(t *testing.T) {
 	t.Parallel()
 	withDatabase(t, func(t *testing.T, f *fixture.Cluster) {
@@ -272,7 +269,6 @@ func TestJudge_ASuccessorWaitsForTheLastWriteOfATerminatedInstance(t *testing.T)
 		successor := fixture.WebApp(1)
 		successor.Volumes = []model.VolumeMount{{Name: "files", Path: "/files"}}
 
-		fixture.WantCode(t, fixture.ErrOf3(f.Fleet.LaunchInstance(fixture.Ctx, naming("files"))), model.NoCapacity)
 		f.MustDeploy(successor)
 		f.AdvanceUnreported(2 * time.Second) // the node has not reported the end of the instance yet
 

@@ -89,12 +89,13 @@ func nodeOperations() []operation {
 	}
 }
 
-// fleetOperations start an operator, who sends several requests about objects outside of projects.
+// fleetOperations start an operator, who sends several requests about objects outside of Compose projects.
 func fleetOperations() []operation {
 	return []operation{
 		{"instances", 8, delegate((*operator).changeSomeInstance), instanceMutations, "", ""},
 		{"services", 6, delegate((*operator).changeSomeService), serviceMutations, "", ""},
 		{"apps", 8, delegate((*operator).changeSomeApp), appMutations, "", ""},
+		{"teams", 8, delegate((*operator).actAsTeam), "launchInstance registerService", "", ""},
 	}
 }
 

@@ -29,9 +29,7 @@ func (c *cluster) newOperator(k int) *operator {
 }
 
 func (o *operator) changeSomeInstance(ctx context.Context) {
-	switch o.random.below(24) {
-	case 20, 21, 22, 23:
-		o.actAsTeam(ctx)
+	switch o.random.below(20) {
 	case 0, 1, 2, 3, 4, 5, 6:
 		o.launch(ctx)
 	case 7:

@@ -16,9 +16,7 @@ import (
 
 // changeSomeService sends a random request about a service.
 func (o *operator) changeSomeService(ctx context.Context) {
-	switch o.random.below(30) {
-	case 27, 28, 29:
-		o.actAsTeam(ctx)
+	switch o.random.below(27) {
 	case 22, 25, 26:
 		o.maintainSeveral(ctx)
 	case 24:

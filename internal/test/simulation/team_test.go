@@ -2,21 +2,22 @@ package simulation_test
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
 
-// teamKeyPrefix begins the key ids under which the teams red and blue act.
-const teamKeyPrefix = "key-of-"
+// teamPrefix begins the names under which the teams red and blue act.
+const teamPrefix = "team-"
 
-// actAsTeam sends a request with the DEPLOYER key of a team. The ids that it names may be anybody's, and its selectors match
+func teamNames() []string { return []string{"red", "blue"} }
+
+// actAsTeam sends a request as a DEPLOYER of a team. The ids that it names may be anybody's, and its selectors match
 // the labels of other projects too.
 func (o *operator) actAsTeam(ctx context.Context) {
-	team := pick(o.random, []string{"red", "blue"})
-	key := model.Principal{
-		Name: team, Key: model.KeyID(teamKeyPrefix + team), Role: model.Deployer, Scope: model.KeyScope{Project: team},
-	}
+	team := pick(o.random, teamNames())
+	key := model.Principal{Name: teamPrefix + team, Role: model.Deployer, Scope: model.KeyScope{Project: team}}
 	instance, service, host := o.anInstance(), o.aService(), o.anExternalHost()
 	labels := model.Map{"team": "red", "pool": "0"}
 	risks := []string{model.WarnFeedNameEmptied, model.WarnInstanceTerminated}
@@ -74,8 +75,7 @@ func (b *changeLog) verifyTeamLocked(row *model.Change) {
 	default:
 		return
 	}
-	isByTeam := row.ActorKey == teamKeyPrefix+"red" || row.ActorKey == teamKeyPrefix+"blue"
-	if isByTeam && string(row.ActorKey) != teamKeyPrefix+project {
+	if team, isByTeam := strings.CutPrefix(row.Actor, teamPrefix); isByTeam && team != project {
 		b.c.fault("%s has changed %s of the project %q: %s", row.Actor, row.ObjectID, project, row.Reason)
 	}
 }

@@ -367,6 +367,8 @@ bindings:
     unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   AddAlertTargetInput:
     type: github.com/muster-cloud/muster/model.AddAlertTargetInput
+  SetUpBackupsInput:
+    type: github.com/muster-cloud/muster/model.SetUpBackupsInput
     marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   SilenceAlertsInput:
     type: github.com/muster-cloud/muster/model.SilenceAlertsInput

@@ -59,8 +59,9 @@ type ClusterRecovery struct {
 // SetUpBackupsInput is a place for all backups, and the time of the daily ones.
 type SetUpBackupsInput struct {
 	SetVolumeBackupTargetInput
-	At       string `json:"at"`       // as HH:MM; empty: the present time, or DefaultBackupTime in a new set-up
-	TimeZone string `json:"timeZone"` // of At, such as Europe/Berlin; empty: UTC
+	At       string `json:"at"`               // as HH:MM; empty: the present time, or DefaultBackupTime in a new set-up
+	TimeZone string `json:"timeZone"`         // of At, such as Europe/Berlin; empty: UTC
+	NewKey   bool   `json:"newKey,omitempty"` // replaces the key; it needs another destination, without backups
 }
 
 // DefaultBackupTime is the time of the daily backups in a new set-up.

@@ -4779,8 +4779,11 @@ func (ec *executionContext) unmarshalInputSetUpBackupsInput(ctx context.Context,
 	if _, present := asMap["timeZone"]; !present {
 		asMap["timeZone"] = ""
 	}
+	if _, present := asMap["newKey"]; !present {
+		asMap["newKey"] = false
+	}
 
-	fieldsInOrder := [...]string{"place", "accessKeyId", "secretAccessKey", "at", "timeZone"}
+	fieldsInOrder := [...]string{"place", "accessKeyId", "secretAccessKey", "at", "timeZone", "newKey"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -4822,6 +4825,13 @@ func (ec *executionContext) unmarshalInputSetUpBackupsInput(ctx context.Context,
 				return it, err
 			}
 			it.TimeZone = data
+		case "newKey":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("newKey"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NewKey = data
 		}
 	}
 	return it, nil

@@ -37,4 +37,6 @@ type VolumeTarget interface {
 	Test(ctx context.Context, in model.SetVolumeBackupTargetInput) error
 	// Save stores the place, and uses it from then on.
 	Save(ctx context.Context, in model.SetVolumeBackupTargetInput) error
+	// SaveWithKey is Save that also stores a new key of the backups. CONFLICT: the place has backups.
+	SaveWithKey(ctx context.Context, in model.SetVolumeBackupTargetInput, key string) error
 }

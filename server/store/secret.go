@@ -62,6 +62,18 @@ func (s *Store) VolumeBackupTarget(ctx context.Context) (string, error) {
 	return settings, s.refused("read the destination of volume backups", err)
 }
 
+// SaveVolumeBackupTargetAndKey replaces both at once, because neither is of use with the other's predecessor.
+func (s *Store) SaveVolumeBackupTargetAndKey(ctx context.Context, settings, key string) error {
+	err := s.writeCredential(ctx, func(tx *gorm.DB) error {
+		coder := s.newCoder(tx, false)
+		if err := secretColumn().write(tx, coder, volumeTargetName, settings); err != nil {
+			return err
+		}
+		return volumeKeyColumn().write(tx, coder, onlyRow, key)
+	})
+	return s.refused("store the destination and the key of volume backups", err)
+}
+
 // SaveVolumeBackupTarget adds or replaces the settings. It causes no revision.
 func (s *Store) SaveVolumeBackupTarget(ctx context.Context, settings string) error {
 	err := s.writeText(ctx, secretColumn(), volumeTargetName, settings)

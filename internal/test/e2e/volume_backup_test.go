@@ -152,9 +152,11 @@ func (s *backupSite) troubles() {
 		s.fails("mount its file system", "volume", "backup", "notes")
 		command(s.t, "mv", s.target+".away", s.target)
 	}
-	s.mustCLI("volume", "key", "create", "--replace")
-	s.fails("does not open the backups of notes", "volume", "list-backups", "notes", "--scan")
+	s.fails("backup setup DESTINATION --new-key", "volume", "key", "create", "--replace")
 	file := filepath.Join(s.dir, "key.txt")
+	check(s.t, os.WriteFile(file, []byte("the key of another cluster"), 0o600))
+	s.mustCLI("volume", "key", "import", file, "--replace")
+	s.fails("does not open the backups of notes", "volume", "list-backups", "notes", "--scan")
 	if err := os.WriteFile(file, []byte("\ufeff"+s.key+"\r\n"), 0o600); err != nil {
 		s.t.Fatal(err)
 	}

@@ -114,6 +114,13 @@ func (s *Snapshot) IsUnsent(ctx context.Context, file, name string, sentAt time.
 	return err == nil && c.isUnsent(ctx, file, name, info)
 }
 
+// IsAsSent reports whether it is certain that no service has changed a file, whose name is relative to its source.
+func (s *Snapshot) IsAsSent(ctx context.Context, name string) bool {
+	sent := s.state.Record.Entries[name]
+	live, err := s.remote.readLive(ctx, question{name: sent.Size})
+	return err == nil && live[name].Content == sent.Content
+}
+
 // Lacks reports whether it is certain that the volume has nothing under a name, which is relative to its source.
 func (s *Snapshot) Lacks(ctx context.Context, name string) bool {
 	live, err := s.remote.readLive(ctx, question{name: 0})

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -160,5 +161,27 @@ func (d *Destination) Save(ctx context.Context, in model.SetVolumeBackupTargetIn
 	if !d.Describe().ByFlag {
 		d.current.Store(opened)
 	}
+	return nil
+}
+
+// SaveWithKey is Save that also stores a new key. It refuses a place with backups, which that key would not open.
+func (d *Destination) SaveWithKey(ctx context.Context, in model.SetVolumeBackupTargetInput, key string) error {
+	opened, err := openDestination(in)
+	if err != nil {
+		return err
+	}
+	folders, err := opened.files.(backup.Tree).Folders(ctx, "")
+	if err != nil {
+		return model.Errorf(model.Invalid, "%v", err)
+	}
+	if slices.ContainsFunc(folders, func(name string) bool { return name != "lost+found" }) {
+		return model.Errorf(model.Conflict, "%s is not empty, and a new key opens no earlier backups: "+
+			"choose an empty directory or prefix", opened.files)
+	}
+	settings, _ := json.Marshal(in) // cannot fail for strings
+	if err := d.options.Store.SaveVolumeBackupTargetAndKey(ctx, string(settings), key); err != nil {
+		return err
+	}
+	d.current.Store(opened)
 	return nil
 }

@@ -25,7 +25,7 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 		if m.Public || has <= had || !isOpenToOthers(after, m) {
 			continue
 		}
-		wasClosed := earlier.reachOf(m) >= has && !present.forwardsNodePortOf(m)
+		wasClosed := earlier.reachOf(m) >= has && !present.forwardsNodePortOf(m) && !isInTransit(before, site.owner, m)
 		wasNarrowed := had != notForwarded || wasClosed
 		wasGuarded := present.isGuarded(before, m.Target) || site.hasLostGuards(before, m.Target)
 		replacesGuards := wasGuarded && !site.isGuarded(after, m.Target) // or it is a bypass
@@ -45,6 +45,28 @@ func judgePorts(before, after View, id model.AppID) (found []base.Finding) {
 		found = append(found, base.Finding{Warning: warnOfPublicPorts(site.owner, public), Owner: id})
 	}
 	return found
+}
+
+// isInTransit reports whether an update has given the node's port of a mapping to another app of the project, for at least
+// the same machines, and that app has never worked with it. Nobody has closed such a port, so it may return.
+func isInTransit(v View, former owner, m model.PortMapping) bool {
+	takesPort := func(release *model.Release) bool {
+		return release != nil && slices.ContainsFunc(release.Ports(), func(other model.PortMapping) bool {
+			return other.NodePort() == m.NodePort() && other.Size() == m.Size() && reachAt(other.Address) >= reachAt(m.Address)
+		})
+	}
+	if former.app == nil || !m.Fixed() {
+		return false
+	}
+	for a := range appstate.AppsIn(v, former.project) {
+		hasWorkedWithIt := slices.ContainsFunc(appstate.Releases(v, a.ID), func(release *model.Release) bool {
+			return takesPort(release) && (release.Number == a.CurrentRelease || release.Status == model.ReleaseReplaced)
+		})
+		if a.ID != former.id && takesPort(appstate.Release(v, a.ID, a.LatestRelease)) && !hasWorkedWithIt {
+			return true
+		}
+	}
+	return false
 }
 
 // desiredSite returns an owner with the ports that it is to publish.

@@ -112,3 +112,34 @@ func TestJudge_ARefusedRollbackAdvisesADeployment(t *testing.T) {
 		fixture.Equal(t, "the declaration", "", model.RisksOf(err)[0].Acknowledge)
 	})
 }
+
+// An update moves the port of db to a proxy. If that has never worked, the rollback gives visitors their site back. If the
+// proxy has worked, or was given fewer machines, somebody has closed the port of db on purpose.
+func TestJudge_ARollbackTakesAPortBackFromAServiceThatHasNeverWorked(t *testing.T) {
+	t.Parallel()
+	const risk = "PATH_OPENED:shop/db:5432"
+	for name, test := range map[string]struct {
+		act, address string
+		wantRisks    []string
+	}{
+		"a broken proxy":             {act: "fail", address: "0.0.0.0"},
+		"a proxy that works":         {address: "0.0.0.0", wantRisks: []string{risk}},
+		"a broken proxy at loopback": {act: "fail", address: "127.0.0.1", wantRisks: []string{risk}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
+				s.Up(dbWithPorts(model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 5432}))
+				update := composeFile("db", "proxy")
+				update.Apps[1].DependsOn = []model.Dependency{{App: "db"}}
+				update.Apps[1].App.Runtime.Ports = []model.PortMapping{{Address: test.address, Port: 7000, Target: 80}}
+				s.Acts["proxy"] = test.act
+				s.Must(s.Versions.Apply(fixture.Ctx, update))
+				s.Advance(15 * time.Minute)
+
+				_, _, err := s.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", Version: 1})
+
+				wantRisks(t, err, test.wantRisks...)
+			})
+		})
+	}
+}

@@ -26,7 +26,8 @@ import (
 const backupSetupLong = `Back up the cluster to one destination from now on: the server with its settings, images
 and files after each change, and all volumes daily, unless they have their own schedule.
 The command makes the first backup, and prints what to keep outside of the cluster.
-It can be repeated, also without DESTINATION, and keeps the key.
+It can be repeated, also without DESTINATION, and keeps the key. To replace the key, give
+an empty DESTINATION and --new-key.
 
 Files outside of volumes have no backup: the disks of instances, and absolute bind mounts.
 
@@ -42,17 +43,19 @@ const statusPoll = 500 * time.Millisecond
 
 func backupSetupCommand(cli *kit.CLI) *cobra.Command {
 	var at string
+	var newKey bool
 	c := &cobra.Command{
 		Use: "setup [DESTINATION]", Short: "Back up the server and all volumes from now on",
 		Long: backupSetupLong, Example: backupSetupExamples,
 		Args:        kit.MaximumArgs(1, "a directory or an s3:// URL"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return setUpBackups(c.Context(), cli, strings.Join(args, ""), at)
+			return setUpBackups(c.Context(), cli, strings.Join(args, ""), at, newKey)
 		},
 	}
 	c.Flags().StringVar(&at, "at", "",
 		"`TIME` of the daily backups in this computer's time zone; if unset, the present one, or 03:00 at first")
+	c.Flags().BoolVar(&newKey, "new-key", false, "replace the key; this needs a DESTINATION without backups")
 	return c
 }
 
@@ -87,7 +90,7 @@ func describePlace(cli *kit.CLI, place string) (in model.SetVolumeBackupTargetIn
 	return in, nil
 }
 
-func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string) error {
+func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string, newKey bool) error {
 	if _, err := time.Parse("15:04", at); err != nil && at != "" {
 		return exit.UsageError("--at %s is not a time of day; give one such as 03:00", output.Quote(at))
 	}
@@ -106,8 +109,13 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string) error {
 	if place == "" && before.Place == "" {
 		return errNoPlace()
 	}
+	if newKey && before.Place != "" {
+		if err := printPreviousKey(ctx, cli, api, before.Place); err != nil {
+			return err
+		}
+	}
 	key, err := api.SetUpBackupsAt(ctx,
-		model.SetUpBackupsInput{SetVolumeBackupTargetInput: in, At: at, TimeZone: localZone(cli)})
+		model.SetUpBackupsInput{SetVolumeBackupTargetInput: in, At: at, TimeZone: localZone(cli), NewKey: newKey})
 	if err != nil {
 		return printCommandsOf(cli, err)
 	}
@@ -123,7 +131,7 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string) error {
 		cli.Notify("The backup continues on the server. Run this command again for its result and the key.")
 		return err
 	}
-	moved := before.Place != "" && before.Place != status.Place
+	moved := before.Place != "" && before.Place != status.Place && !newKey
 	result := setupResult{status, key}
 	result.Place = cmp.Or(in.Place, status.Place) // with its endpoint, also if a flag of the server sets it
 	if err := cli.PrintResult(result, result.print); err != nil {
@@ -133,6 +141,17 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string) error {
 		cli.Notify("warning: %s gets no more backups: replace it in your notes", before.Place)
 	}
 	return reportGaps(cli, status)
+}
+
+// printPreviousKey comes before the replacement, after which the server no longer has that key.
+func printPreviousKey(ctx context.Context, cli *kit.CLI, api *client.Client, place string) error {
+	key, err := api.RevealVolumeBackupKey(ctx, "it is being replaced")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cli.Std.Err, "Earlier backups and undo points need these, so keep them too:\n"+
+		"  previous destination: %s\n  previous key:         %s\n\n", output.OneLine(place), output.OneLine(key))
+	return err
 }
 
 func errNoPlace() error {

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
-	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/volume/filemeta"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 	"github.com/muster-cloud/muster/model"
@@ -111,9 +110,10 @@ func (w *watch) refuseUnsentFiles(ctx context.Context, c Command) error {
 				file.mounted, file.local),
 			Avoid: "first send the file with " + w.restartCommand(),
 		}
-		if file.isWritable {
-			target := model.AppPath(w.app.Project, w.app.Name) + ":" + file.mounted
-			risk.Avoid += ", or without a restart: " + output.QuoteCommand([]string{"muster", "cp", file.local, target})
+		if file.mayHaveLiveData {
+			risk.Message = fmt.Sprintf("both copies of %s may have changed: the local %s, and the live one that the command "+
+				"would use", file.mounted, file.local)
+			risk.Avoid = "to keep the live copy from now on, run muster up --keep-data " + file.source
 		}
 		if risk = risk.AsRisk(file.mounted); !slices.Contains(risks, risk) {
 			risks = append(risks, risk)
@@ -124,8 +124,9 @@ func (w *watch) refuseUnsentFiles(ctx context.Context, c Command) error {
 
 // mountedFile is a local file, and the path of its copy in the service.
 type mountedFile struct {
-	local, mounted string
-	isWritable     bool
+	local, mounted  string
+	source          string // of its bind mount, as the Compose file has it
+	mayHaveLiveData bool   // a service has written to the copy, or its node cannot tell
 }
 
 // findUnsent returns a changed local file that a path in the service names, or the zero value. The innermost mount
@@ -230,7 +231,7 @@ func (w *watch) findUnsentInVolume(ctx context.Context, m model.VolumeMount, n n
 			continue
 		}
 		if snapshot.IsUnsent(ctx, file.local, name, w.sentAt(b)) {
-			file.isWritable = !m.ReadOnly && b.Kind == model.BindVolume
+			file.source, file.mayHaveLiveData = b.Source, b.Kind == model.BindVolume && !snapshot.IsAsSent(ctx, name)
 			return file
 		}
 	}

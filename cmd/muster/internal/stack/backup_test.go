@@ -1,6 +1,7 @@
 package stack_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
@@ -16,4 +17,23 @@ func TestBackups_SayWhatTheyLeaveOut(t *testing.T) {
 	c.muster(exit.OK, setup, "Left out: the disks of instances", "not everything", "not have no backup")
 	c.muster(exit.OK, "instance launch --type NANO --name box --volume /srv/mail:/mail --volume /etc/ssl:/ssl:ro")
 	c.muster(exit.OK, setup, "keep their data in volumes: box (i-2)", "back them up yourself: /srv/mail", "not /etc/ssl")
+}
+
+func TestBackups_GetANewKeyWithANewDestination(t *testing.T) {
+	c := newCluster(t, 1)
+	first, second := t.TempDir(), t.TempDir()
+	c.muster(exit.OK, "backup setup "+first)
+	keyOf := func() string { return strings.TrimSpace(c.muster(exit.OK, "volume key show")) }
+	previous := keyOf()
+
+	c.muster(exit.Conflict, "backup setup --new-key", "a new key needs a new destination")
+	c.muster(exit.OK, "backup setup --new-key "+second, "previous destination: "+first, "previous key:         "+previous)
+	present := keyOf()
+	c.muster(exit.Conflict, "backup setup --new-key "+second, "a new key needs a new destination")
+	c.muster(exit.Conflict, "backup setup --new-key "+first, "is not empty")
+
+	if present == previous || keyOf() != present {
+		t.Errorf("the keys are %q, %q and %q, want one replacement", previous, present, keyOf())
+	}
+	c.muster(exit.OK, "backup status", second)
 }

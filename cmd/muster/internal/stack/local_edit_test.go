@@ -115,3 +115,36 @@ func TestExec_MayNameAFileThatTheServiceLacks(t *testing.T) {
 	c.muster(exit.Failure, "compose exec db pg_restore /backups/tables", "FILE_NOT_SENT:/backups/tables/new.sql")
 	c.muster(exit.Failure, "compose exec db sh -c cat</backups/tables/*.sql", "FILE_NOT_SENT:/backups/tables/new.sql")
 }
+
+// If the live copy has data too, the advice keeps that, and ends the refusal.
+func TestExec_AdvisesNothingThatReplacesLiveData(t *testing.T) {
+	c, volumes := newClusterWithVolumes(t)
+	c.enter("shop", mountsData)
+	c.sh(`mkdir data; printf 'january\0' >data/rows`)
+	c.muster(exit.OK, "compose up -d")
+	writeLiveData(t, volumes)
+	c.sh(`sleep 0.02; printf 'test data\0' >data/rows`)
+	const read = "exec shop/db -- cat /data/rows"
+
+	c.muster(exit.ExecFailed, read, "both copies of /data/rows", "muster up --keep-data ./data", "not muster cp")
+	c.muster(exit.OK, "up --keep-data ./data --wait")
+
+	_, said := c.try(read)
+	mentions(t, said, "FILE_NOT_SENT", false)
+}
+
+// A configuration file takes no data from the volume in which it is mounted. A directory may.
+func TestUp_MountsASingleFileIntoAVolume(t *testing.T) {
+	c, _ := newClusterWithVolumes(t)
+	file := func(mount string) string {
+		return `{services: {web: {image: stand-in, volumes: ["cache:/cache"` + mount + `], x-muster: {stable_for: 0s, drain_for: 0s}}},
+  volumes: {cache: {}}}` + "\n"
+	}
+	c.enter("shop", file("")+"-- app.conf --\na\n-- conf/b --\nb\n")
+	c.muster(exit.OK, "compose up -d")
+
+	c.write("compose.yaml", file(`, "./conf:/cache/conf:ro"`))
+	c.muster(exit.Conflict, "up", "VOLUME_HIDDEN")
+	c.write("compose.yaml", file(`, "./app.conf:/cache/app.conf:ro"`))
+	c.muster(exit.OK, "up --wait", "hides anything")
+}

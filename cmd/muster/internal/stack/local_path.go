@@ -225,7 +225,7 @@ func (u *up) explainConflict(b *compose.Bind, outcome string, err error) error {
 	}
 	return model.Errorf(model.Conflict, "%s: services have written to the volume %s, and the local changes of %s "+
 		"would overwrite their data or mix with it. --keep-data %s keeps the live data; --replace-data %[4]s sets "+
-		"all of it aside, and uses the local copy; muster cp sends a single file%s",
+		"all of it aside, and uses the local copy%s",
 		outcome, b.Volume, nameFiles(b, conflict.Paths), b.Source, origin)
 }
 

@@ -36,7 +36,9 @@ export type LaunchInstanceInput = {
   nesting?: boolean | null | undefined;
   ephemeral?: boolean | null | undefined;
   maxLifetime?: string | null | undefined;
+  attach?: boolean | null | undefined;
   acknowledge?: Array<string> | null | undefined;
+  project?: string | null | undefined;
   hosts?: Array<HostInput> | null | undefined;
 };
 
@@ -57,6 +59,7 @@ export type RegisterServiceInput = {
   removeAfter?: string | null | undefined;
   replace?: boolean | null | undefined;
   labels?: Record<string, string> | null | undefined;
+  project?: string | null | undefined;
 };
 
 export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'DEPLOYER';
@@ -123,6 +126,7 @@ export type TerminateInstancesInput = {
   ids?: Array<string | number> | null | undefined;
   selector?: Record<string, string> | null | undefined;
   acknowledge?: Array<string> | null | undefined;
+  project?: string | null | undefined;
 };
 
 export type ServiceStatus =
@@ -285,6 +289,7 @@ export type SetMaintenanceInput = {
   serviceId?: string | number | null | undefined;
   nodeId?: string | number | null | undefined;
   reason?: string | null | undefined;
+  startsAt?: string | null | undefined;
   duration?: string | null | undefined;
   end?: boolean | null | undefined;
   serviceIds?: Array<string | number> | null | undefined;
@@ -370,10 +375,14 @@ export type AddAlertTargetInput = {
   after?: string | null | undefined;
   heartbeatEvery?: string | null | undefined;
   replace?: boolean | null | undefined;
+  project?: string | null | undefined;
+  labels?: Record<string, string> | null | undefined;
+  acknowledge?: Array<string> | null | undefined;
 };
 
 export type SilenceAlertsInput = {
   subject?: string | null | undefined;
+  labels?: Record<string, string> | null | undefined;
   duration: string;
   reason?: string | null | undefined;
 };
@@ -496,6 +505,7 @@ export type SetUpBackupsInput = {
   secretAccessKey?: string | null | undefined;
   at?: string | null | undefined;
   timeZone?: string | null | undefined;
+  newKey?: boolean | null | undefined;
 };
 
 export type RestoreInstanceInput = {

@@ -34,12 +34,13 @@ func (r *Area) LoadKey(ctx context.Context) error {
 func (r *Area) HasKey() bool { return r.volumeKey.get() != "" }
 
 // SetVolumeBackupKey stores the key that encrypts the backups of volumes, and returns it. Without a key, it creates
-// one. CONFLICT: there is another key, and replace is not set.
+// one. CONFLICT: there is another key, and replace is not set; or a created key would end the backups of a volume.
 func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return "", 0, err
 	}
-	if key == "" {
+	isCreated := key == ""
+	if isCreated {
 		key = rand.Text()
 	}
 	if len(key) < minVolumeKey || model.Printable(key, maxVolumeKey) != key {
@@ -47,7 +48,11 @@ func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool)
 	}
 	r.volumeKey.changing.Lock()
 	defer r.volumeKey.changing.Unlock()
-	revision, err := r.Mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
+	revision, err := r.Mutate(ctx, func(v View, _ *Writes) error { // first, so that there is no change without an audit
+		if isCreated && r.HasKey() && hasAnyBackup(v) {
+			return model.Errorf(model.Conflict, "volumes have backups, which a new key could neither read nor continue: "+
+				"replace the key together with the destination, with muster backup setup DESTINATION --new-key")
+		}
 		if have := r.volumeKey.get(); have != "" && have != key && !replace {
 			return model.Errorf(model.Conflict, "a key exists already, and the existing backups need it: "+
 				"save it with muster volume key show, and then use --replace").
@@ -67,6 +72,15 @@ func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool)
 	}
 	r.volumeKey.key.Store(key)
 	return key, revision, nil
+}
+
+func hasAnyBackup(v View) bool {
+	for record := range v.VolumeRecords() {
+		if len(record.Backups) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // RevealVolumeBackupKey returns the key, and records that in the audit. NOT_FOUND: there is none.

@@ -17,7 +17,7 @@ func (r *Area) SetUp(ctx context.Context, in model.SetUpBackupsInput) (string, i
 	if err := backups.CheckDailyTime(in.At, in.TimeZone); err != nil {
 		return "", 0, err
 	}
-	if err := r.setPlace(ctx, in.SetVolumeBackupTargetInput); err != nil {
+	if err := r.setPlace(ctx, in.SetVolumeBackupTargetInput, in.NewKey); err != nil {
 		return "", 0, err
 	}
 	key, _, err := r.backups.SetVolumeBackupKey(ctx, r.backups.Key(), false)
@@ -39,7 +39,7 @@ func (r *Area) SetUp(ctx context.Context, in model.SetUpBackupsInput) (string, i
 	return key, r.core.View().Meta().Head.Revision, err
 }
 
-func (r *Area) setPlace(ctx context.Context, in model.SetVolumeBackupTargetInput) error {
+func (r *Area) setPlace(ctx context.Context, in model.SetVolumeBackupTargetInput, hasNewKey bool) error {
 	present, err := r.backups.Target(ctx)
 	switch {
 	case err != nil:
@@ -54,8 +54,13 @@ func (r *Area) setPlace(ctx context.Context, in model.SetVolumeBackupTargetInput
 	}
 	in.Place = cmp.Or(in.Place, present.Place)
 	keepsCredentials := present.HasCredentials && in == model.SetVolumeBackupTargetInput{Place: present.Place}
-	if err := r.server().CheckPlace(in.Place); err != nil || present.ByFlag || keepsCredentials {
+	switch err := r.server().CheckPlace(in.Place); {
+	case err != nil:
 		return err
+	case hasNewKey:
+		return r.backups.SetTargetWithNewKey(ctx, in)
+	case present.ByFlag, keepsCredentials:
+		return nil
 	}
 	_, _, err = r.backups.SetTarget(ctx, in)
 	return err

@@ -130,7 +130,7 @@ func TestJudge_ARollbackTakesAPortBackFromAServiceThatHasNeverWorked(t *testing.
 			fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
 				s.Up(dbWithPorts(model.PortMapping{Address: "0.0.0.0", Port: 7000, Target: 5432}))
 				update := composeFile("db", "proxy")
-				update.Apps[1].DependsOn = []model.Dependency{{App: "db"}}
+				update.Apps[1].DependsOn = []model.Dependency{{App: "db", Condition: "STARTED"}}
 				update.Apps[1].App.Runtime.Ports = []model.PortMapping{{Address: test.address, Port: 7000, Target: 80}}
 				s.Acts["proxy"] = test.act
 				s.Must(s.Versions.Apply(fixture.Ctx, update))

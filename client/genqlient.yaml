@@ -367,6 +367,7 @@ bindings:
     unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   AddAlertTargetInput:
     type: github.com/muster-cloud/muster/model.AddAlertTargetInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   SetUpBackupsInput:
     type: github.com/muster-cloud/muster/model.SetUpBackupsInput
     marshaler: github.com/muster-cloud/muster/client/operations.Marshal

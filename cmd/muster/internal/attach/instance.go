@@ -14,7 +14,6 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -112,21 +111,9 @@ func reportResult(
 // too. With volumes, which that command may want to remove, it also waits for the removal of the container. After an
 // error it returns what it knows, because the exit code matters more.
 func awaitStoredEnd(ctx context.Context, api *client.Client, instance *client.Instance) *client.Instance {
-	ctx, cancel := context.WithTimeout(ctx, resultTime)
-	defer cancel()
-	pauses := delay.Backoff{First: 10 * time.Millisecond, Max: 500 * time.Millisecond}
-	for delay.Sleep(ctx, pauses.Next()) {
-		present, err := api.Instance(ctx, instance.ID)
-		if err != nil {
-			break
-		}
-		instance = present
-		holdsVolumes := len(instance.Volumes) > 0 && instance.Status != model.Terminated
-		if instance.EndedAt != nil && !holdsVolumes {
-			break
-		}
-	}
-	return instance
+	wait := &await.InstanceWait{Goal: await.InstanceEnded, Timeout: resultTime}
+	last, _ := await.Instance(ctx, api, instance, wait, func(*client.Instance) {})
+	return last
 }
 
 // trackedInput notes whether an input was read to its end.

@@ -25,6 +25,7 @@ const (
 
 	InstanceCloned InstanceGoal = "cloned" // of a clone that is to stay stopped
 	InstancePlaced InstanceGoal = "placed" // of an instance in the queue
+	InstanceEnded  InstanceGoal = "ended"  // of an ephemeral instance: its result is stored, and its volumes are free
 )
 
 // judge decides whether an instance has reached the goal, can no longer reach it, or still can. i is nil if the
@@ -71,7 +72,7 @@ func (g InstanceGoal) judgeEphemeralEnd(i *client.Instance) kit.Verdict {
 	switch {
 	case g == InstanceRunning:
 		return kit.VerdictOf(i.ExitCode != nil && *i.ExitCode == 0)
-	case i.Status == model.Terminated:
+	case i.Status == model.Terminated, g == InstanceEnded && i.EndedAt != nil && len(i.Volumes) == 0:
 		return kit.Reached
 	}
 	return kit.Undecided

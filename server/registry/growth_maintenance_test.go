@@ -125,7 +125,8 @@ func BenchmarkRegistrationBesideMaintenances(b *testing.B) {
 			server := openWithChecks(b, b.TempDir(), new(atomic.Int64))
 			defer server.Stop()
 			registerNext := registerAmongMaintenances(b, server, model.MaxExternalServices-1000, maintenances)
-			for b.Loop() { // run it with -benchtime 1000x, to stay within the limit
+			time.Sleep(3 * time.Second) // until the server has judged the health of all that
+			for b.Loop() {              // run it with -benchtime 1000x, to stay within the limit
 				registerNext()
 			}
 		})

@@ -157,7 +157,7 @@ func (r *ControlPlane) connectAreas(c *base.Core, attach Attach) {
 // connectPlatform installs the checks of requests, and creates NodeSync.
 func (r *ControlPlane) connectPlatform(platform Platform) {
 	r.SetVerifiers(platform.Verifiers)
-	r.SetJudges(volumes.NewJudge(r.MountedFiles), hosts.NewJudge(platform.RememberedHosts))
+	r.SetJudges(volumes.Judge, hosts.NewJudge(platform.RememberedHosts))
 	participants := append([]nodesync.Participant{r.Volumes}, platform.Participants...)
 	r.NodeSync = nodesync.New(r.Core, nodesync.Areas{
 		Network:    r.Network,

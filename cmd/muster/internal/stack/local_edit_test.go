@@ -132,19 +132,3 @@ func TestExec_AdvisesNothingThatReplacesLiveData(t *testing.T) {
 	_, said := c.try(read)
 	mentions(t, said, "FILE_NOT_SENT", false)
 }
-
-// A configuration file takes no data from the volume in which it is mounted. A directory may.
-func TestUp_MountsASingleFileIntoAVolume(t *testing.T) {
-	c, _ := newClusterWithVolumes(t)
-	file := func(mount string) string {
-		return `{services: {web: {image: stand-in, volumes: ["cache:/cache"` + mount + `], x-muster: {stable_for: 0s, drain_for: 0s}}},
-  volumes: {cache: {}}}` + "\n"
-	}
-	c.enter("shop", file("")+"-- app.conf --\na\n-- conf/b --\nb\n")
-	c.muster(exit.OK, "compose up -d")
-
-	c.write("compose.yaml", file(`, "./conf:/cache/conf:ro"`))
-	c.muster(exit.Conflict, "up", "VOLUME_HIDDEN")
-	c.write("compose.yaml", file(`, "./app.conf:/cache/app.conf:ro"`))
-	c.muster(exit.OK, "up --wait", "hides anything")
-}

@@ -113,7 +113,7 @@ func (w *watch) refuseUnsentFiles(ctx context.Context, c Command) error {
 		if file.mayHaveLiveData {
 			risk.Message = fmt.Sprintf("both copies of %s may have changed: the local %s, and the live one that the command "+
 				"would use", file.mounted, file.local)
-			risk.Avoid = "to keep the live copy from now on, run muster up --keep-data " + file.source
+			risk.Avoid = "run muster up --keep-data " + file.source + ", which keeps the live copy"
 		}
 		if risk = risk.AsRisk(file.mounted); !slices.Contains(risks, risk) {
 			risks = append(risks, risk)

@@ -66,6 +66,8 @@ func groupFlags(c *cobra.Command) []flagGroup {
 			questions,
 			{"following the logs", "*attach* abort-* exit-code-from no-log-prefix timestamps timeout"},
 		}
+	case "register":
+		subjects = []subject{{"a service that is registered already", "if-missing replace prune request-id"}}
 	case "run":
 		subjects = []subject{localPaths, questions}
 	case "render", "prometheus":

@@ -58,7 +58,7 @@ func terminateCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringToStringVar(&flags.labels, "label", nil,
 		"select the instances with the label `KEY=VALUE`, instead of naming them; may be repeated")
 	c.Flags().BoolVar(&flags.plan, "plan", false, "print the instances and the risks, and change nothing")
-	flags.project.Declare(c.Flags(), "the instances")
+	kit.DeclareProject(c.Flags(), &flags.project, "the instances")
 	flags.wait.Declare(c.Flags())
 	return c
 }

@@ -11,8 +11,8 @@ import (
 // ProjectFlag is the value of --project in the commands for instances and services. Empty: it was not given.
 type ProjectFlag string
 
-// Declare adds the flag. subject continues "PROJECT of".
-func (p *ProjectFlag) Declare(f *pflag.FlagSet, subject string) {
+// DeclareProject adds the flag. subject continues "PROJECT of".
+func DeclareProject(f *pflag.FlagSet, p *ProjectFlag, subject string) {
 	f.Var(p, "project", "`PROJECT` of "+subject+"; if unset, that of the key, or else "+model.DefaultProject)
 }
 

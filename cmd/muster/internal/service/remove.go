@@ -39,7 +39,7 @@ func serviceRemoveCommand(cli *kit.CLI) *cobra.Command {
 		}),
 	}
 	r.declare(c.Flags())
-	r.project.Declare(c.Flags(), "the services")
+	kit.DeclareProject(c.Flags(), &r.project, "the services")
 	r.wait.Declare(c.Flags())
 	c.Flags().BoolVarP(&r.yes, "yes", "y", false, yesHelp)
 	return c

@@ -42,7 +42,7 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 			"of it; may be repeated")
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")
 	f.StringToStringVar(&n.Selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
-	n.project.Declare(f, "the instance")
+	kit.DeclareProject(f, &n.project, "the instance")
 	f.StringVar(&n.Node, "node", "", "`NODE` to launch the instance on, by id or uid")
 	f.BoolVar(&n.queue, "queue", false, "if no node has capacity, wait for one instead of failing")
 	f.StringVar(&n.entrypoint, "entrypoint", "", "`PROGRAM` that replaces the image's entrypoint and command; '': none")

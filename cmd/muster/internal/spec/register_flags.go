@@ -24,7 +24,7 @@ type RegisterFlags struct {
 func (x *RegisterFlags) DeclareForRegister(f *pflag.FlagSet) {
 	x.declareShared(f)
 	x.Declare(f)
-	x.project.Declare(f, "the service")
+	kit.DeclareProject(f, &x.project, "the service")
 	f.BoolVar(&x.ifMissing, "if-missing", false, "succeed without a change if the service is already registered")
 	f.BoolVar(&x.replace, "replace", false,
 		"if the service is already registered, replace its settings; those that you omit return to their defaults")

@@ -35,5 +35,5 @@ func TestBackups_GetANewKeyWithANewDestination(t *testing.T) {
 	if present == previous || keyOf() != present {
 		t.Errorf("the keys are %q, %q and %q, want one replacement", previous, present, keyOf())
 	}
-	c.muster(exit.OK, "backup status", second)
+	c.muster(exit.OK, "backup show", second)
 }

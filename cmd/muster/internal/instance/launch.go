@@ -91,6 +91,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	}
 	f := c.Flags()
 	l.instance.Declare(f)
+	l.instance.DeclareProject(f)
 	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id is its name")
 	f.StringVar(&l.instance.Image, "image", model.DefaultImage,
 		"`IMAGE` to run: a name, or a reference such as nginx:1.27")

@@ -101,6 +101,7 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	d.Declare(c.Flags())
+	d.Launch.DeclareProject(c.Flags())
 	c.Flags().BoolVar(&ifMissing, "if-missing", false,
 		"if a deployed service has the name, print how it differs instead of deploying another")
 	return c

@@ -27,7 +27,12 @@ type InstanceFlags struct {
 	Capabilities      []string
 }
 
-// Declare adds all flags except --image, whose default differs between the commands.
+// DeclareProject adds --project. An app has no such flag, because its name has the project.
+func (n *InstanceFlags) DeclareProject(f *pflag.FlagSet) {
+	kit.DeclareProject(f, &n.project, "the instance")
+}
+
+// Declare adds all other flags except --image, whose default differs between the commands.
 func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 	f.StringVar(&n.Size, "type", "",
 		"`TYPE` of the new instance, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE")
@@ -42,7 +47,6 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 			"of it; may be repeated")
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")
 	f.StringToStringVar(&n.Selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
-	kit.DeclareProject(f, &n.project, "the instance")
 	f.StringVar(&n.Node, "node", "", "`NODE` to launch the instance on, by id or uid")
 	f.BoolVar(&n.queue, "queue", false, "if no node has capacity, wait for one instead of failing")
 	f.StringVar(&n.entrypoint, "entrypoint", "", "`PROGRAM` that replaces the image's entrypoint and command; '': none")

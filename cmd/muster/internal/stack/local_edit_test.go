@@ -127,7 +127,7 @@ func TestExec_AdvisesNothingThatReplacesLiveData(t *testing.T) {
 	const read = "exec shop/db -- cat /data/rows"
 
 	c.muster(exit.ExecFailed, read, "both copies of /data/rows", "muster up --keep-data ./data", "not muster cp")
-	c.muster(exit.OK, "up --keep-data ./data --wait")
+	c.muster(exit.OK, "compose up -d --keep-data ./data")
 
 	_, said := c.try(read)
 	mentions(t, said, "FILE_NOT_SENT", false)

@@ -27,7 +27,7 @@ func TestBackups_GetANewKeyWithANewDestination(t *testing.T) {
 	previous := keyOf()
 
 	c.muster(exit.Conflict, "backup setup --new-key", "a new key needs a new destination")
-	c.muster(exit.OK, "backup setup --new-key "+second, "previous destination: "+first, "previous key:         "+previous)
+	c.muster(exit.OK, "backup setup --new-key "+second, "previous destination: "+first, "previous key: "+previous)
 	present := keyOf()
 	c.muster(exit.Conflict, "backup setup --new-key "+second, "a new key needs a new destination")
 	c.muster(exit.Conflict, "backup setup --new-key "+first, "is not empty")
@@ -35,5 +35,5 @@ func TestBackups_GetANewKeyWithANewDestination(t *testing.T) {
 	if present == previous || keyOf() != present {
 		t.Errorf("the keys are %q, %q and %q, want one replacement", previous, present, keyOf())
 	}
-	c.muster(exit.OK, "backup show", second)
+	c.muster(exit.OK, "backup list", second)
 }

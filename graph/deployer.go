@@ -86,7 +86,9 @@ func (g gate) admit(ctx context.Context, field *graphql.FieldContext, requires m
 // checkValue applies the rule of an argument or an input field, and those of the fields within it.
 func (g gate) checkValue(ctx context.Context, owner, name string, of *ast.Type, value any) error {
 	rule := g.rules[owner][name]
-	if value != nil && rule == "" || rule == "refused" && !isEmpty(value) {
+	isUnknown := rule == "" && value != nil
+	isRefused := rule == "refused" && !isEmpty(value)
+	if isUnknown || isRefused {
 		return transport.Caller(ctx).BeyondProject("set %s of %s: omit it", name, owner)
 	}
 	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice {

@@ -78,7 +78,7 @@ func (p *pumps) openInput() (stdin *os.File, err error) {
 		return nil, err
 	}
 	p.theirs = append(p.theirs, stdin)
-	// Opened anew, because passing a file on makes all of its copies blocking, and those have no deadlines.
+	// Open the pipe again: passing p.input to a process would make it blocking, and a blocking file ignores deadlines.
 	held, err := os.OpenFile(machine.DescriptorPath(int(stdin.Fd())), os.O_WRONLY, 0)
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func reportResult(
 	case exited.Failure == "":
 	case exited.Code != model.ExitNoResult:
 		cli.Notify("the command could not be run: %s", output.OneLine(exited.Failure))
-	case ended.EndedAt != nil: // the server knows who has ended it
+	case ended.EndedAt != nil: // the stored reason says who has ended the instance
 		cli.Notify("%s has no exit code: %s", ended.ID, output.OneLine(ended.StatusReason))
 	default:
 		cli.Notify("%s has no exit code: %s", ended.ID, output.OneLine(exited.Failure))
